@@ -29,7 +29,7 @@ from ..node.host import Host
 from ..rights import read_rights, require_privileges
 from ..selector import Selector
 from ..snapshot.networks import bridges_of
-from .drill_guest import GuestDrill, describe_drill_result, job_with_newest_copy
+from .drill_guest import GuestDrill, describe_drill_result, job_with_best_copy
 from .drill_replication import catch_up
 from .drill_steps import Site
 
@@ -227,7 +227,7 @@ def _prepare(
     row: dict[str, Any] = {"vmid": guest.vmid, "name": guest.name, "state": "planned", "left_out": []}
     row |= dict.fromkeys(("node", "problem", "proof", "boot_s", "last_sync", "age_s", "worst_age_s", "replication"))
     try:
-        job = job_with_newest_copy(site.session, guest, nodes)
+        job = job_with_best_copy(site.session, guest, nodes)
         item = plan_drill_guest(
             guest,
             site.session.get(f"{guest.path}/config", {"current": True}),

@@ -17,10 +17,12 @@ from ...model.cluster import Guest
 from ...model.ignoring import log_ignored
 from ...model.replication import ReplicationJob
 from ...planning.failover.drill import DrillGuest
+from ...planning.placement.grade import nodes_with_worse_copy
 from ...work.report import Report
 from ...work.steps import Steps
 from ..guest.boot import Boot, container_command
 from ..guest.start import POLL
+from ..replication.read import read_replicas
 from .drill_replication import CatchUp, catch_up
 from .drill_steps import Site
 
@@ -133,7 +135,7 @@ class GuestDrill:
         tried = None
         until = site.session.clock.monotonic() + self.timeout
         while True:
-            job = yield from site.ask(job_with_newest_copy, site.session, item.guest, (item.node,))
+            job = yield from site.ask(job_with_best_copy, site.session, item.guest, (item.node,))
             if job.running and site.session.clock.monotonic() < until:
                 yield POLL
                 continue
@@ -152,15 +154,16 @@ class GuestDrill:
             tried = job.last_sync
 
 
-def job_with_newest_copy(session: Session, guest: Guest, nodes: Collection[str]) -> ReplicationJob:
-    """Return the guest's job with the newest copy on any of the nodes.
+def job_with_best_copy(session: Session, guest: Guest, nodes: Collection[str]) -> ReplicationJob:
+    """Return the guest's job with the newest complete copy on any of the nodes.
 
     :raises NotFound: the guest has no copy on any of the nodes.
     """
     jobs = [job for job in read.replication_jobs(session, guest) if job.last_sync and job.target in nodes]
     if not jobs:
         raise NotFound("It has no replica on a node that is online.")
-    return max(jobs, key=lambda job: job.last_sync)
+    worse = nodes_with_worse_copy(read_replicas(session, [guest.vmid]), jobs) if len(jobs) > 1 else ()
+    return max(jobs, key=lambda job: (job.target not in worse, job.last_sync))
 
 
 def describe_drill_result(row: Mapping[str, Any]) -> str:

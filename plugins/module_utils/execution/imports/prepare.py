@@ -14,6 +14,7 @@ from ...api.session import Session
 from ...checks.finding import Finding
 from ...checks.imports import RESTART, ImportFacts, judge_import
 from ...checks.placement import STRICT, YIELDS
+from ...checks.receiving_pool import is_unhealthy
 from ...inputs.placement import build_placement
 from ...model.cluster import Guest, Resources
 from ...model.disk_move import StoragePlace, parse_storage_places
@@ -25,13 +26,14 @@ from ...model.propstring import parse_int
 from ...model.record import cordoned_nodes
 from ...model.spelling import match_ignoring_case
 from ...model.storage import accepted_disk_content
-from ...model.storage_types import ESXI
+from ...model.storage_types import ESXI, ZFS
 from ...planning.imports import plan_new_vm, without_identity
 from ...work.record import Records
 from ..locate import find_node, read_resources
 from ..node.cordon import require_in_service, require_uncordoned
 from ..snapshot.layouts import with_thin_metadata
 from ..snapshot.networks import bridges_of
+from ..snapshot.pool_health import recent_health
 from .existing import ImportedVm, ImportedVms, why_disks_may_be_outdated
 from .request import ImportRequest
 from .sources import FRESH, SourceCatalog, source_matches_name, unreadable_disks
@@ -202,7 +204,14 @@ class ImportPlanner:
         able = [node for node in self._free if all(defined[name].on(node) for name in wanted)]
         if not able:
             raise NotFound(f"No node that is online has all of these storages: {', '.join(sorted(wanted))}.")
-        return sorted(able, key=lambda node: (self._is_closed(node), -(self._free[node] or 0)))
+        pools = {defined[name].where.partition("/")[0] for name in wanted if defined[name].type == ZFS}
+
+        def rank(node: str) -> tuple[bool, bool, int]:
+            health = recent_health(self.session, node) if pools else {}
+            unhealthy = any(is_unhealthy(health.get(pool)) for pool in pools)
+            return self._is_closed(node), unhealthy, -(self._free[node] or 0)
+
+        return sorted(able, key=rank)
 
     def _memory_not_used_by_guests(self, node: str) -> int:
         """Return the bytes of memory that the node uses beyond what its guests use."""

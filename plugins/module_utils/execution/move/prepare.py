@@ -40,7 +40,7 @@ from ...model.recovery import dead_node_remedy
 from ...model.replication import ReplicationJob
 from ...model.startup import parse_startup
 from ...model.state import ClusterState
-from ...planning.placement.grade import TargetGrade, grade_by_findings
+from ...planning.placement.grade import TargetGrade, grade_by_findings, nodes_with_worse_copy
 from ...planning.placement.moves import check_storages, find_mode, judge_cluster_scope
 from ...planning.placement.options import Options
 from ..locate import find_guest, find_node, read_resources
@@ -361,7 +361,8 @@ def _rank_target(request: MoveRequest, facts: MoveFacts, findings: Sequence[Find
     blocked = bool(Options(request.accept).blocking(findings))
     counted = [finding for finding in findings if finding.id not in request.accept]
     replicas = {job.target for job in facts.replication if job.removing is None and job.target in request.targets}
-    grade = grade_by_findings(facts.target.name, replicas, counted)
+    jobs = [job for job in facts.replication if job.target in replicas]
+    grade = grade_by_findings(facts.target.name, replicas, counted, nodes_with_worse_copy(facts.state, jobs))
     return blocked, any(finding.id in RISKS for finding in counted), grade
 
 

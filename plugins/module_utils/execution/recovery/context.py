@@ -38,7 +38,7 @@ def read_state(session: Session, *more: str) -> ClusterState:
 
     def read_once() -> ClusterState:
         """Read the cluster state once, with the replication jobs as configured."""
-        state = collect_snapshot(session, SnapshotParts(_PARTS.union(more)))
+        state = collect_snapshot(session, SnapshotParts(_PARTS.union(more), health=True))
         return replace(state, replication_jobs=read.replication_jobs(session))
 
     state = session.retry(read_once)

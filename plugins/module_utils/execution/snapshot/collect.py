@@ -72,6 +72,7 @@ class SnapshotParts:
     :ivar all_pending: whether to read the pending changes of running containers, however many there are.
     :ivar replicas: whether a snapshot for moves also reads which disks the replicas have, and why jobs fail.
     :ivar thin_metadata: whether it also reads the metadata of thin pools, which only matters if a guest moves.
+    :ivar health: whether to read the health of ZFS pools although no guest moves.
     """
 
     parts: frozenset[str] = EVERYTHING
@@ -84,6 +85,7 @@ class SnapshotParts:
     all_pending: bool = False
     replicas: bool = True
     thin_metadata: bool = True
+    health: bool = False
 
 
 def collect_snapshot(session: Session, wanted: SnapshotParts, seen: Resources | None = None) -> ClusterState:
@@ -168,6 +170,8 @@ def _read_fields(
         later += layouts.steps(configs.found.values() if "guest_configs" in parts else None, nodes.storages)
         if not wanted.guests or _has_local_disks(configs.found.values(), cluster.storages):
             later += health.steps(nodes.storages, metadata=wanted.thin_metadata)
+    elif wanted.health:
+        later += health.steps(nodes.storages, metadata=False)
     failures = cluster.failures()
     discs = DiscReading(reader, cluster.storages)
     if for_moves:

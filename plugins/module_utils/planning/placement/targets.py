@@ -23,7 +23,7 @@ from .causes import blame_closed_node
 from .choice import Rank, explain_choice
 from .estimate import Rates
 from .explain import ROOM, TargetRefusals
-from .grade import FLAWLESS, TargetGrade, missing_replicas
+from .grade import FLAWLESS, TargetGrade, missing_replicas, nodes_with_worse_copy
 from .moves import MoveBuilder, check_storages
 from .overcommit import offer_overcommit
 from .placed import HeldGuest, PlacedGuest
@@ -364,13 +364,19 @@ class TargetSearch:
         replicas = [nodes for nodes in map(self.state.replicas_of, unit) if nodes]
         if not (counts or backed_up or replicas or self.movers.unhealthy_nodes):
             return {}
+        worse_copies = [nodes_with_worse_copy(self.state, self.state.jobs_of(guest.vmid)) for guest in unit]
         grades = {}
         for node in self.open_nodes:
             breaches = sum(rule.breach(others, node.name) for rule, others in counts.items()) if counts else 0
             for guest in backed_up:
                 breaches += len(lost_by_move(self.state, guest, guest.node, node.name))
             unhealthy = self.movers.uses_unhealthy_pool(unit, node)
-            grades[node.name] = TargetGrade(missing_replicas(node.name, replicas), breaches, unhealthy)
+            grades[node.name] = TargetGrade(
+                missing_replicas=missing_replicas(node.name, replicas),
+                breaches=breaches,
+                incomplete_replicas=sum(node.name in nodes for nodes in worse_copies),
+                unhealthy_pool=unhealthy,
+            )
         return grades
 
     def _ways_out_of_partners(self, unit: tuple[Guest, ...]) -> set[str]:

@@ -24,6 +24,7 @@ from ...model.thresholds import Thresholds
 from ..failover.copies import Starts
 from ..failover.drill import LAST
 from ..placement.capacity import Ledger, ResourceNeed
+from ..placement.grade import TargetGrade, has_unhealthy_pool
 from ..replication.replica_set import effective_jobs
 from .age import why_too_old
 from .rollback import DiskRollback, plan_rollback
@@ -292,7 +293,7 @@ class RescuePlanner:
                 len(offer.missing),
                 -times.get(offer.target, 0),
                 not ledger.fits(offer.target, need),
-                len(self._broken_rules(offer)),
+                self._grade(offer),
                 ledger.load(offer.target, need),
             )
         )
@@ -309,6 +310,10 @@ class RescuePlanner:
         if older:
             problem += f"; {older[0]}"
         return replace(offers[0], state="blocked", problem=problem)
+
+    def _grade(self, offer: Rescue) -> TargetGrade:
+        unhealthy = has_unhealthy_pool(self.state, offer.target, offer.item.config.storages)
+        return TargetGrade(breaches=len(self._broken_rules(offer)), unhealthy_pool=unhealthy)
 
     def _broken_rules(self, offer: Rescue) -> list[PlacementRule]:
         """Return the placement rules that starting the guest on this target would break.

@@ -21,6 +21,7 @@ from ...model.remote import ClusterFacts, Departure, Transfer
 from ...model.running import RunningVm
 from ...model.state import ClusterState
 from ..placement.capacity import Ledger, resources_for_move
+from ..placement.grade import has_unhealthy_pool
 from ..placement.options import Options
 from .rebuild import TOGETHER_OR_APART, Rebuild, rule_suits_node, same_named_ha_rule
 
@@ -125,13 +126,14 @@ class RemotePlanner:
             if other.type == TOGETHER_OR_APART and sid in arrivals
         ]
 
-        def rank(node: Node) -> tuple[float, ...]:
-            """Return a key that sorts nodes by availability, HA rules, room and load, best first."""
+        def rank(node: Node) -> tuple[bool, bool, int, bool, bool, float]:
+            """Return a key that sorts nodes by availability, HA rules, room, health and load, best first."""
             broken = sum((node.name == name) != together for together, name in partners)
             if rule is not None and not rule_suits_node(rule, node.name, self.target):
                 broken += 1
             full = not self.ledger.fits(node.name, need)
-            return not node.online, node.maintenance, broken, full, self.ledger.load(node.name, need)
+            unhealthy = has_unhealthy_pool(self.target.state, node.name, item.storages.values())
+            return not node.online, node.maintenance, broken, full, unhealthy, self.ledger.load(node.name, need)
 
         judged = {}
         for node in sorted(candidates, key=rank):
