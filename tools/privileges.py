@@ -27,7 +27,7 @@ _ABOUT_MODULES = (
 def page() -> str:
     """The text that the page must have: what it says about features is written there, their privileges are not."""
     sys.path.insert(0, str(COLLECTIONS))
-    known = importlib.import_module(f"{_PLUGINS}.model.privileges")
+    known = importlib.import_module(f"{_PLUGINS}.model.cluster.privileges")
     access = importlib.import_module(f"{_PLUGINS}.planning.access")
     features = PAGE.read_text(encoding="utf-8").partition("Modules\n-------\n")[0]
     grants = {

@@ -3,7 +3,7 @@
 """Each request and printed command that can destroy or overwrite a volume, with the gate that it passes.
 
 ``tests/lint/test_volume_losses.py`` fails for a place with such a sign that has no row, and for a gate that does not
-lead to a verdict of ``model/unused.py``. docs/proxmox-ve.md §3.4 says what Proxmox VE deletes on each request.
+lead to a verdict of ``model/verdicts/unused.py``. docs/proxmox-ve.md §3.4 says what Proxmox VE deletes on each request.
 """
 
 from __future__ import annotations
@@ -25,16 +25,16 @@ GATED = {
     "execution/replication/repair.py:clear_old_volumes": ("planning/replication/repair.py:commands",),
     "execution/recovery/takeover.py:may_take_over": ("planning/recovery/rollback.py:rollback_commands",),
     "execution/recovery/old_disks.py:set_old_disks_aside": ("planning/recovery/old_disks.py:plan_old_disk",),
-    "execution/recovery/old_disks.py:_advice_to_free_space": ("model/datasets.py:unpin_commands",),
+    "execution/recovery/old_disks.py:_advice_to_free_space": ("model/zfs/datasets.py:unpin_commands",),
     "execution/failover/drill_steps.py:remove": ("execution/failover/drill_steps.py:remove",),
     "execution/imports/importing.py:_remove": ("execution/imports/importing.py:_remove",),
     "execution/remote/settle.py:may_delete": (
         "execution/remote/settle.py:_delete_source",
         "execution/remote/settle.py:may_delete",
-        "model/remote.py:removal",
+        "model/moves/remote.py:removal",
     ),
     "checks/left_behind.py:_kept_dataset_finding": ("checks/left_behind.py:_kept_dataset_finding",),
-    "model/strays.py:judge_disks": ("model/unused.py:delete_command",),
+    "model/verdicts/strays.py:judge_disks": ("model/verdicts/unused.py:delete_command",),
 }
 """The places, by the function that asks for the verdict before them."""
 
@@ -59,7 +59,7 @@ SPARED = {
         "checks/remote.py:judge_guest",
     ),
     "It deletes a cloud-init drive, which is generated, or snapshots of a job or a move that is over": (
-        "model/move_failure.py:explain_move",
+        "model/cluster/move_failure.py:explain_move",
         "checks/zfs.py:_check_removed_job_snapshots",
         "execution/remote/settle.py:_run_or_suggest",
     ),

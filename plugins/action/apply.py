@@ -13,8 +13,8 @@ from typing import Any
 from ansible.errors import AnsiblePromptInterrupt, AnsiblePromptNoninteractive
 from ansible.utils.display import Display
 
+from ..module_utils.common.errors import Invalid
 from ..module_utils.execution.drift.identity import is_rehearsal
-from ..module_utils.model.errors import Invalid
 from ..module_utils.surface import Work
 from ..plugin_utils.reports import page
 from ..plugin_utils.reports.drift import write_steps

@@ -9,8 +9,8 @@ from typing import Any
 
 from ansible.utils.display import Display
 
+from ..module_utils.common.errors import Invalid
 from ..module_utils.execution.drift.compare import verdict
-from ..module_utils.model.errors import Invalid
 from ..module_utils.planning.drift.found import UNKNOWN, Item
 from ..plugin_utils.action import failed
 from ..plugin_utils.reports import drift as report

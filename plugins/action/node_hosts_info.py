@@ -10,8 +10,8 @@ from typing import Any
 
 from ..module_utils.api.connection import from_options
 from ..module_utils.api.session import Session
-from ..module_utils.model.propstring import natural_sort_key
-from ..module_utils.model.spelling import match_ignoring_case
+from ..module_utils.common.propstring import natural_sort_key
+from ..module_utils.common.spelling import match_ignoring_case
 from ..plugin_utils.action import Action
 from ..plugin_utils.inventory_shell import InventoryShell
 

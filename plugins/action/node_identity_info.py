@@ -10,11 +10,11 @@ from typing import Any
 from ..module_utils.api.connection import from_options
 from ..module_utils.api.errors import MobilityError
 from ..module_utils.api.session import Session
+from ..module_utils.common.codec import serialize
+from ..module_utils.common.ignoring import ignoring
 from ..module_utils.execution.node.links import read_port_speeds
 from ..module_utils.execution.packages.old_code import read_old_code
 from ..module_utils.execution.zfs.over_shell import read_over_shell
-from ..module_utils.model.codec import serialize
-from ..module_utils.model.ignoring import ignoring
 from ..plugin_utils.action import Action
 from ..plugin_utils.node_host import host_of
 

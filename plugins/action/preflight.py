@@ -15,14 +15,14 @@ from ansible.utils.display import Display
 from ..module_utils.api.errors import Blocked, Invalid
 from ..module_utils.checks.finding import FAILS_ON
 from ..module_utils.checks.judge import move_kinds
+from ..module_utils.common.quantity import and_more, format_short_list
 from ..module_utils.compat.preflight import scope_of
 from ..module_utils.execution.common_options import parse_check_options, unread_zfs
 from ..module_utils.inputs.host_facts import old_code_by_node, port_speeds, zfs_by_node
 from ..module_utils.inputs.placement import build_placement, parse_placement
-from ..module_utils.model.quantity import and_more, format_short_list
 from ..module_utils.model.snapshot import serialize_snapshot
 from ..module_utils.model.state import ClusterState
-from ..module_utils.model.storage_types import ZFS
+from ..module_utils.model.storage.storage_types import ZFS
 from ..module_utils.planning.placement.options import Options
 from ..module_utils.planning.preflight import PreflightVerdict, check_cluster, check_drain, check_move
 from ..plugin_utils import preflight_result, rules

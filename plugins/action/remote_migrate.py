@@ -10,8 +10,8 @@ from types import ModuleType
 from typing import Any
 
 from ..module_utils.argument_spec import CONNECTION_SPEC
-from ..module_utils.model.errors import Invalid
-from ..module_utils.model.spelling import suggest_name
+from ..module_utils.common.errors import Invalid
+from ..module_utils.common.spelling import suggest_name
 from ..module_utils.surface import Work
 from ..plugin_utils.inventory_action import InventoryAction
 

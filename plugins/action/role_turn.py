@@ -11,8 +11,8 @@ from typing import Any
 from ansible.errors import AnsibleError
 
 from ..module_utils.api.errors import Blocked
-from ..module_utils.model.errors import Invalid
-from ..module_utils.model.ignoring import ignoring
+from ..module_utils.common.errors import Invalid
+from ..module_utils.common.ignoring import ignoring
 from ..plugin_utils.action import ROLES, Action
 from ..plugin_utils.extra_vars import role_variables
 from ..plugin_utils.run_marks import claim, read_mark

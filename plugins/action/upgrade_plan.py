@@ -12,12 +12,12 @@ from typing import Any
 from ..module_utils.api.connection import from_options
 from ..module_utils.api.errors import Blocked, Invalid
 from ..module_utils.api.session import Session
+from ..module_utils.common.ignoring import log_ignored
 from ..module_utils.execution.controller import controller_warnings
 from ..module_utils.execution.move.policy import resolve_placement
 from ..module_utils.execution.node.api_hosts import api_nodes
 from ..module_utils.execution.upgrade.policy import require_complete_snapshot, upgrade_policy
 from ..module_utils.inputs.files import parse_json, read_text
-from ..module_utils.model.ignoring import log_ignored
 from ..module_utils.model.state import ClusterState
 from ..module_utils.planning.placement.home import terraform_warnings
 from ..module_utils.planning.placement.plan import Plan, parse_plan

@@ -11,9 +11,9 @@ from typing import Any
 
 from ansible.utils.display import Display
 
+from ..module_utils.common.errors import Invalid
 from ..module_utils.execution.upgrade.journal import add_facts, read_journal, write_journal
 from ..module_utils.execution.upgrade.journal_lock import lock_journal, run_identity
-from ..module_utils.model.errors import Invalid
 from ..plugin_utils.action import Action
 from ..plugin_utils.reports import maintenance as work_report
 from ..plugin_utils.reports import page

@@ -11,10 +11,10 @@ from typing import Any
 
 from ansible.utils.vars import merge_hash
 
+from ..module_utils.common.errors import Invalid
 from ..module_utils.execution.upgrade.journal import write_journal
 from ..module_utils.execution.upgrade.journal_lock import lock_journal
 from ..module_utils.inputs.files import read_json
-from ..module_utils.model.errors import Invalid
 from ..plugin_utils.action import Action
 
 

@@ -14,13 +14,13 @@ from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible.utils.vars import load_extra_vars
 
 from ..module_utils.argument_spec import normalize_options, with_policy
+from ..module_utils.common.errors import Invalid
+from ..module_utils.common.spelling import match_ignoring_case
 from ..module_utils.execution.guest.identity import with_recognized_guests
 from ..module_utils.execution.move.policy import POLICY, WHOLE
 from ..module_utils.execution.upgrade.request import NEWEST, from_variables
 from ..module_utils.execution.upgrade.run import UpgradeTask
 from ..module_utils.execution.upgrade.steps import run_step
-from ..module_utils.model.errors import Invalid
-from ..module_utils.model.spelling import match_ignoring_case
 from ..module_utils.surface import Call, Work
 from ..module_utils.work.owner import playbook_owner
 from ..plugin_utils.action import ROLES

@@ -18,14 +18,14 @@ from ansible.utils.display import Display
 from ansible.utils.vars import load_extra_vars
 
 from ..module_utils.argument_spec import CONNECTION_SPEC, GUESTS, normalize_arguments
+from ..module_utils.common.errors import Invalid
+from ..module_utils.common.ignoring import ignoring
+from ..module_utils.common.quantity import format_short_list, join_with_and
+from ..module_utils.common.spelling import invalid_choice_message, match_ignoring_case, suggest_name
 from ..module_utils.execution.drift.wanted import VARIABLES
 from ..module_utils.execution.move.policy import POLICY, WHOLE
 from ..module_utils.inputs.files import read_text
 from ..module_utils.inputs.guests import SELECTING, as_conditions
-from ..module_utils.model.errors import Invalid
-from ..module_utils.model.ignoring import ignoring
-from ..module_utils.model.quantity import format_short_list, join_with_and
-from ..module_utils.model.spelling import invalid_choice_message, match_ignoring_case, suggest_name
 from ..plugin_utils.action import ROLES, Action
 from ..plugin_utils.extra_vars import (
     cut_message,

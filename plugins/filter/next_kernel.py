@@ -10,7 +10,7 @@ from typing import Any
 
 from ansible.errors import AnsibleFilterError
 
-from ..module_utils.model.kernel import kernel_to_boot
+from ..module_utils.model.software.kernel import kernel_to_boot
 
 DOCUMENTATION = r"""
 name: next_kernel

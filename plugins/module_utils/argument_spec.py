@@ -16,11 +16,11 @@ from ansible.module_utils.common.parameters import env_fallback
 from ansible.module_utils.common.validation import check_type_dict
 
 from .api.errors import Invalid
+from .common.quantity import parse_rate_mb, parse_seconds
+from .common.spelling import invalid_choice_message, match_ignoring_case, suggest_name
 from .execution.move.policy import UNITS
 from .inputs.guests import KEYS, SELECTING, as_conditions, parse_guests
-from .model.quantity import parse_rate_mb, parse_seconds
-from .model.spelling import invalid_choice_message, match_ignoring_case, suggest_name
-from .model.thresholds import Thresholds
+from .model.cluster.thresholds import Thresholds
 
 Spec = dict[str, dict[str, Any]]
 """The options of a module, as Ansible validates them."""

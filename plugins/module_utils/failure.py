@@ -11,7 +11,7 @@ import traceback
 from typing import Any
 
 from .api.writes import Writes
-from .model.errors import Bug, MobilityError
+from .common.errors import Bug, MobilityError
 
 BUGS = (ArithmeticError, AssertionError, AttributeError, LookupError, NameError, RuntimeError, TypeError, ValueError)
 """The exceptions that point to a mistake in the collection's code."""

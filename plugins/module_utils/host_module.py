@@ -18,8 +18,8 @@ from ansible.module_utils.basic import AnsibleModule
 from .api.local import RunProgram
 from .api.rehearsal import is_rehearsal, not_simulated_error
 from .api.writes import Writes
+from .common.errors import Invalid, MobilityError
 from .failure import failure_result
-from .model.errors import Invalid, MobilityError
 from .module_trace import run_traced
 
 log = logging.getLogger(__name__)

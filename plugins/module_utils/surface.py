@@ -24,6 +24,7 @@ from .api.session import Session
 from .api.trace import is_tracing
 from .api.writes import Writes
 from .argument_spec import Spec, describe_bad_value, normalize_options, with_policy
+from .common.ignoring import ignoring
 from .execution.grant_command import with_grant_command, with_grant_remedies
 from .execution.guest.identity import with_recognized_guests
 from .execution.node.own_shells import is_root_on_node, own_hosts
@@ -33,7 +34,6 @@ from .failure import BUGS, bug_result, failure_result, with_changes
 from .inputs.guests import typed_guest_names
 from .inputs.nodes import respell_nodes, typed_nodes
 from .inputs.storages import filters_by_storage, respell_storages, typed_storages
-from .model.ignoring import ignoring
 from .module_trace import run_traced, short_name
 from .work.report import Report
 from .work.trace_file import needs_trace

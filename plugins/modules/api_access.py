@@ -239,12 +239,12 @@ failure:
 from typing import Any
 
 from ..module_utils.argument_spec import spec
+from ..module_utils.common.errors import Invalid
 from ..module_utils.execution.api_access import from_options
 from ..module_utils.execution.api_access import run as keep
 from ..module_utils.execution.locate import read_resources
 from ..module_utils.inputs.guests import select_guests
-from ..module_utils.model.errors import Invalid
-from ..module_utils.model.privileges import FEATURES
+from ..module_utils.model.cluster.privileges import FEATURES
 from ..module_utils.surface import Call, main
 
 

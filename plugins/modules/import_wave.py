@@ -113,9 +113,9 @@ from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 
 from ..module_utils.api.errors import Invalid
 from ..module_utils.argument_spec import IMPORT, ONE_IMPORT, normalize_options, spec
+from ..module_utils.common.spelling import suggest_name
 from ..module_utils.execution.imports.request import ImportRequest, from_options, listed_vms
 from ..module_utils.execution.imports.wave import import_wave
-from ..module_utils.model.spelling import suggest_name
 from ..module_utils.surface import Call, main
 
 SPEC = spec(

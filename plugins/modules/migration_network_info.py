@@ -147,7 +147,7 @@ from ..module_utils.argument_spec import spec
 from ..module_utils.execution.common_options import check_minimum
 from ..module_utils.execution.datacenter.network_info import run as look
 from ..module_utils.inputs.host_facts import port_speeds
-from ..module_utils.model.thresholds import Thresholds
+from ..module_utils.model.cluster.thresholds import Thresholds
 from ..module_utils.surface import Call, main, read_only_module
 
 SPEC = spec(

@@ -147,10 +147,10 @@ failure:
 from typing import Any
 
 from ..module_utils.argument_spec import spec
+from ..module_utils.common.errors import Invalid
 from ..module_utils.execution.executor.maintenance import MaintenanceRequest
 from ..module_utils.execution.executor.maintenance import run as switch
 from ..module_utils.execution.node.host import Host
-from ..module_utils.model.errors import Invalid
 from ..module_utils.surface import Call, main
 
 SPEC = spec(

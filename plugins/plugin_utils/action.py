@@ -37,11 +37,11 @@ from ..module_utils.argument_spec import (
     normalize_options,
     with_policy,
 )
+from ..module_utils.common.errors import Invalid, MobilityError
+from ..module_utils.common.ignoring import ignoring
 from ..module_utils.failure import BUGS, bug_result, failure_result
 from ..module_utils.inputs.files import read_document
 from ..module_utils.inputs.placement import with_known_guests
-from ..module_utils.model.errors import Invalid, MobilityError
-from ..module_utils.model.ignoring import ignoring
 from ..module_utils.module_trace import VERBOSITY
 from ..module_utils.surface import Call, Work, invalid_options_result, mask_secrets, run_module_work
 from ..module_utils.work.report import SILENT, Report

@@ -22,8 +22,8 @@ from ansible.errors import AnsibleError
 from ansible.plugins.action import ActionBase
 from ansible.utils.display import Display
 
-from ..module_utils.model.errors import MobilityError
-from ..module_utils.model.ignoring import ignoring
+from ..module_utils.common.errors import MobilityError
+from ..module_utils.common.ignoring import ignoring
 from ..module_utils.work.owner import belong_to_process
 from ..module_utils.work.report import Report, format_warning
 

@@ -11,9 +11,9 @@ import shutil
 from pathlib import Path
 from typing import Any
 
+from ..module_utils.common.errors import Invalid
 from ..module_utils.inputs.files import absolute_path
-from ..module_utils.model.errors import Invalid
-from ..module_utils.model.known_guests import parse_known_guests
+from ..module_utils.model.guests.known_guests import parse_known_guests
 from ..module_utils.planning.drift.changes import describe_changes
 from . import yaml_edit
 from .wanted import WantedAction, for_host, read_cluster_file

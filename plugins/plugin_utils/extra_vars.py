@@ -13,10 +13,10 @@ from ansible.module_utils.parsing.convert_bool import BOOLEANS_FALSE
 from ansible.parsing.splitter import parse_kv, split_args
 from ansible.parsing.utils.yaml import from_yaml
 
+from ..module_utils.common.errors import Invalid
+from ..module_utils.common.spelling import likely_intended_names
 from ..module_utils.execution.move.policy import WHOLE
 from ..module_utils.inputs.guests import SELECTING, selector_key
-from ..module_utils.model.errors import Invalid
-from ..module_utils.model.spelling import likely_intended_names
 
 _DRY_RUN = frozenset(
     {"dry", "dryrun", "check", "checkmode", "checkonly", "ansiblecheckmode", "noop", "planonly", "simulate", "whatif"}

@@ -24,7 +24,7 @@ from ansible.vars.manager import VariableManager
 
 from ..module_utils.api.errors import Invalid
 from ..module_utils.api.rehearsal import COPY_VARIABLE, SimulatedCluster, is_rehearsal, read_simulated_cluster
-from ..module_utils.model.ignoring import log_ignored
+from ..module_utils.common.ignoring import log_ignored
 
 _LOCAL = ("local", "ansible.builtin.local", "ansible.legacy.local")
 _SSH = ("ssh", "smart", "paramiko", "paramiko_ssh", "libssh")

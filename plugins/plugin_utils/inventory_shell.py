@@ -10,9 +10,9 @@ from ansible.errors import AnsibleError
 
 from ..module_utils.api.errors import MobilityError, NodeUnreachable, NotFound, PermissionDenied
 from ..module_utils.api.session import Session
+from ..module_utils.common.ignoring import ignoring, log_ignored
+from ..module_utils.common.quantity import format_short_list
 from ..module_utils.execution.node.host import Host
-from ..module_utils.model.ignoring import ignoring, log_ignored
-from ..module_utils.model.quantity import format_short_list
 from .action import Action
 from .delegation import connect, logins_of
 from .node_host import host_of

@@ -11,6 +11,8 @@ from functools import partial
 from typing import Any
 
 from ..module_utils.api.session import Session
+from ..module_utils.common.errors import Invalid
+from ..module_utils.common.quantity import format_short_list
 from ..module_utils.execution.snapshot.collect import EVERYTHING
 from ..module_utils.execution.snapshot.networks import Care, with_network_evidence
 from ..module_utils.execution.snapshot.replicas import with_evidence_for_plans, with_replica_evidence
@@ -20,9 +22,7 @@ from ..module_utils.inputs.host_facts import zfs_by_node
 from ..module_utils.inputs.nodes import respell_nodes
 from ..module_utils.inputs.placement import renamed_guests_in, with_verdicts
 from ..module_utils.inputs.storages import respell_storages
-from ..module_utils.model.errors import Invalid
-from ..module_utils.model.identity import Identity, Occupants
-from ..module_utils.model.quantity import format_short_list
+from ..module_utils.model.guests.identity import Identity, Occupants
 from ..module_utils.model.snapshot import deserialize_snapshot
 from ..module_utils.model.state import PARTS, ClusterState
 from .inventory_action import InventoryAction

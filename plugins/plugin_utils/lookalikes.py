@@ -10,7 +10,7 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Iterable, Mapping
 
-from ..module_utils.model.errors import Invalid
+from ..module_utils.common.errors import Invalid
 
 _MEANINGS = (
     ("exclude excluded skip except ignore omit without", "node host", "nodes"),

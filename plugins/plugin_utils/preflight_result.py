@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from ..module_utils.checks.finding import Severity
-from ..module_utils.model.codec import serialize
+from ..module_utils.common.codec import serialize
 from ..module_utils.model.state import ClusterState
 from ..module_utils.planning.failover.node_failure import NodeFailure, RestartFate
 from ..module_utils.planning.preflight import PreflightVerdict, TargetProposal

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from ..module_utils.checks.finding import Finding, Severity
-from ..module_utils.model.errors import Invalid
+from ..module_utils.common.errors import Invalid
 
 _ID = re.compile(r"^[a-z][a-z0-9-]*$")
 _FIELD = re.compile(r"\{(\w+)\}")

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from ansible import constants as C
 
-from ..module_utils.model.ignoring import ignoring
+from ..module_utils.common.ignoring import ignoring
 
 
 def _path(key: str) -> Path:

@@ -12,8 +12,8 @@ from ansible.errors import AnsibleError, AnsibleUndefinedVariable
 from ansible.playbook.helpers import load_list_of_blocks
 from ansible.playbook.task_include import TaskInclude
 
-from ..module_utils.model.errors import Invalid
-from ..module_utils.model.ignoring import log_ignored
+from ..module_utils.common.errors import Invalid
+from ..module_utils.common.ignoring import log_ignored
 from .action import ROLES, Action
 
 

@@ -12,8 +12,8 @@ from typing import Any
 from ansible.errors import AnsiblePromptInterrupt, AnsiblePromptNoninteractive
 from ansible.utils.display import Display
 
-from ..module_utils.model.errors import Invalid
-from ..module_utils.model.hypervisor import Versions
+from ..module_utils.common.errors import Invalid
+from ..module_utils.model.software.hypervisor import Versions
 from ..module_utils.model.state import ClusterState
 from ..module_utils.planning.placement.plan import Plan
 from ..module_utils.planning.upgrade.policy import UpgradePolicy

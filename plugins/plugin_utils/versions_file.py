@@ -8,9 +8,9 @@ from pathlib import Path
 
 import yaml
 
+from ..module_utils.common.errors import Invalid
 from ..module_utils.inputs.files import absolute_path, read_text
-from ..module_utils.model.errors import Invalid
-from ..module_utils.model.hypervisor import MANAGER, Versions, why_invalid
+from ..module_utils.model.software.hypervisor import MANAGER, Versions, why_invalid
 
 FORMAT = 1
 MAX_BYTES = 64 * 1024

@@ -16,11 +16,11 @@ from ansible.module_utils.common.validation import check_type_list
 from ansible.template import trust_as_template
 from ansible.utils.display import Display
 
+from ..module_utils.common.errors import Invalid
+from ..module_utils.common.ignoring import ignoring
+from ..module_utils.common.quantity import format_short_list, singular_or_plural
 from ..module_utils.execution.drift.wanted import VARIABLES
 from ..module_utils.inputs.files import absolute_path, read_text
-from ..module_utils.model.errors import Invalid
-from ..module_utils.model.ignoring import ignoring
-from ..module_utils.model.quantity import format_short_list, singular_or_plural
 from .action import ROLES
 from .extra_vars import refuse_misspelt, role_variables
 from .inventory_action import InventoryAction

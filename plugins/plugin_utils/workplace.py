@@ -21,8 +21,8 @@ from ..module_utils.api.errors import Conflict, Invalid, MobilityError, NodeUnre
 from ..module_utils.api.rehearsal import is_rehearsal
 from ..module_utils.api.session import Session
 from ..module_utils.api.transport import HAS_PROXMOXER
+from ..module_utils.common.ignoring import log_ignored
 from ..module_utils.execution.node.host import Host
-from ..module_utils.model.ignoring import log_ignored
 
 ON_HOST = "pve_run_on_host"
 """The variable that keeps tasks on their hosts."""

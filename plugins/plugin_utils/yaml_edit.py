@@ -16,7 +16,7 @@ from difflib import SequenceMatcher
 from itertools import pairwise
 from typing import Any
 
-from ..module_utils.model.errors import Invalid
+from ..module_utils.common.errors import Invalid
 from ..module_utils.planning.drift.changes import RULE_LISTS, match_rules
 from ..module_utils.planning.drift.text import GUESTS_IN_A_LINE, TEMPLATE, is_plain, join_guest_names, variable_lines
 from .yaml_comments import without_orphans

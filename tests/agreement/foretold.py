@@ -7,8 +7,13 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.precondition import Precondition, parse_precondition
-from ansible_collections.pve.mobility.plugins.module_utils.model.predicted_precondition import predict_precondition
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.precondition import (
+    Precondition,
+    parse_precondition,
+)
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.predicted_precondition import (
+    predict_precondition,
+)
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import ClusterState
 from tests.conformance.client import Cut, Lab
 

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 from ansible_collections.pve.mobility.plugins.module_utils.checks.finding import Severity
 from ansible_collections.pve.mobility.plugins.module_utils.checks.judge import move_kinds
-from ansible_collections.pve.mobility.plugins.module_utils.model.move import MoveFacts
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.move import MoveFacts
 from tests.agreement.foretold import foretells
 from tests.unit import checks
 from tests.unit.checks.fixtures import judged

@@ -12,13 +12,13 @@ from unittest.mock import patch
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.connection import Connection
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import NodeUnreachable, error_from_answer
+from ansible_collections.pve.mobility.plugins.module_utils.common.answer import response_data
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot import reader
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.collect import (
     EVERYTHING,
     SnapshotParts,
     collect_snapshot,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.model.answer import response_data
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import ClusterState
 from tests.conformance.client import Cut, Lab
 

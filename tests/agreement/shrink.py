@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.errors import Invalid
+from ansible_collections.pve.mobility.plugins.module_utils.common.errors import Invalid
 from pve_lab.cluster_file.reader import ClusterFileError
 from tests.agreement.case import Case
 from tests.agreement.run import Result, run

@@ -19,7 +19,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.co
     collect_snapshot,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.model.anonymize import anonymize
-from ansible_collections.pve.mobility.plugins.module_utils.model.identity import (
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.identity import (
     Sameness,
     compare_identities,
     parse_marks,

@@ -10,7 +10,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade.unf
     UnfinishedUpgrade,
     acquire,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.model.record import RecordedGuest
+from ansible_collections.pve.mobility.plugins.module_utils.model.records.record import RecordedGuest
 from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.progress import (
     NodeProgress,
     NodeStep,

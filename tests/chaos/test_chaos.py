@@ -170,7 +170,9 @@ def test_the_judge_notices_a_collection_that_ignores_both() -> None:
     ignoring = mock.patch(
         f"{MODULES.removesuffix('modules')}module_utils.execution.move.policy.parse_placement", lambda _: ()
     )
-    blind = mock.patch(f"{MODULES.removesuffix('modules')}module_utils.model.protection._can_back_up", lambda *_: True)
+    blind = mock.patch(
+        f"{MODULES.removesuffix('modules')}module_utils.model.verdicts.protection._can_back_up", lambda *_: True
+    )
     with ignoring, blind:
         said = " ".join(row for seed in range(30) for row in run(with_safeguards(draw(seed))).unguarded)
     assert "against a strict rule" in said and "the result does not say so" in said and "status is wrong" in said

@@ -19,7 +19,7 @@ def test_nothing_is_lost_or_said_wrongly(kind, seed):
     ("kind", "guard", "broken"),
     [
         ("offsite", "planning.offsite.jobs.names_collide", lambda _disks: False),
-        ("drill", "model.boot.FIRMWARE_READS", 1),
+        ("drill", "model.guests.boot.FIRMWARE_READS", 1),
         ("import", "execution.imports.existing.parse_import_note", lambda *_arguments: None),
     ],
 )

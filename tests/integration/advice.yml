@@ -235,30 +235,30 @@ execution/upgrade/service.py:
 execution/upgrade/node_health.py:
   apt-get install: real/test_bootable::test_the_advice_builds_the_modules_of_the_next_kernel
   dkms autoinstall: real/test_bootable::test_the_advice_builds_the_modules_of_the_next_kernel
-model/datasets.py:
+model/zfs/datasets.py:
   zfs release: test_recover_datasets::test_the_plan_knows_what_would_fail_the_rollback
-model/left_behind.py:
+model/records/left_behind.py:
   ha-manager groupset --nofailback: test_advice_nodes::test_a_group_whose_failback_would_overwrite_old_disks
   ha-manager set --failback: test_recover_node::test_failback_is_announced_with_the_command_that_keeps_the_old_disks
-model/move_failure.py:
+model/cluster/move_failure.py:
   dmsetup remove: test_field_cases::test_an_old_mapping_of_lvm_is_named_and_removed
   pvecm updatecerts: test_field_cases::test_a_damaged_key_of_root_is_named_and_replaced test_field_cases::test_a_key_that_was_not_published
   pvesm free: test_field_cases::test_the_cloud_init_volume_that_keeps_ha_from_bringing_a_vm_home
   qm disk move: test_field_cases::test_a_plugin_that_only_works_on_the_command_line
-model/recovery.py:
+model/records/recovery.py:
   ansible-playbook pve.mobility.recover_node: test_advice_nodes::test_a_move_from_a_dead_node
-model/remote.py:
+model/moves/remote.py:
   pct destroy: test_advice_elsewhere::test_a_protected_copy_from_an_earlier_move_that_is_in_the_way[ct]
   pct set --protection: test_advice_elsewhere::test_a_protected_copy_from_an_earlier_move_that_is_in_the_way[ct]
   pct unlock: test_advice_elsewhere::test_a_protected_copy_from_an_earlier_move_that_is_in_the_way[ct]
   qm destroy: test_advice_elsewhere::test_a_protected_copy_from_an_earlier_move_that_is_in_the_way[vm]
   qm set --protection: test_advice_elsewhere::test_a_protected_copy_from_an_earlier_move_that_is_in_the_way[vm]
   qm stop: test_advice_elsewhere::test_an_incomplete_copy_that_somebody_has_unlocked
-model/replica_failure.py:
+model/replication/replica_failure.py:
   ansible-playbook pve.mobility.replicate: test_replication_cures::test_the_printed_cure_ends_with_a_complete_copy
   pvecm updatecerts: test_replication_cures::test_the_printed_cure_ends_with_a_complete_copy
   zfs load-key: test_replication_cures::test_the_printed_cure_ends_with_a_complete_copy
-model/start_command.py:
+model/guests/start_command.py:
   ha-manager set --state disabled: test_advice_guests::test_a_guest_that_is_down_at_the_end_of_a_run[error]
   ha-manager set --state started: test_advice_guests::test_a_guest_that_is_down_at_the_end_of_a_run[error]
   qm resume: test_advice_guests::test_a_guest_that_is_down_at_the_end_of_a_run[io-error]
@@ -268,17 +268,17 @@ model/start_command.py:
     test_advice_guests::test_a_guest_that_is_down_at_the_end_of_a_run[off]
     test_advice_guests::test_a_guest_that_is_down_at_the_end_of_a_run[container]
   qm|pct unlock: test_advice_guests::test_a_guest_that_is_down_at_the_end_of_a_run[locked]
-model/streams.py:
+model/zfs/streams.py:
   pkill -KILL: test_replication_cures::test_the_printed_cure_ends_with_a_complete_copy
   pkill -f: test_replication_cures::test_the_printed_cure_ends_with_a_complete_copy
   pvesm import: prose
   zfs recv: prose
   zfs send: prose
-model/unknown.py:
+model/cluster/unknown.py:
   journalctl -u: looks
   pvesm status: looks
   systemctl status: looks
-model/unused.py:
+model/verdicts/unused.py:
   pvesm free: test_unused_volumes::test_the_printed_command_deletes_a_real_leftover
 planning/failover/drill.py:
   zfs clone: sent

@@ -15,7 +15,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.checks.scope import S
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot import reader
 from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.read import read_zfs
 from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import deserialize_snapshot
-from ansible_collections.pve.mobility.plugins.module_utils.model.zfs_facts import parse_zfs_facts
+from ansible_collections.pve.mobility.plugins.module_utils.model.zfs.zfs_facts import parse_zfs_facts
 from ansible_collections.pve.mobility.plugins.module_utils.planning.access import AccessScope, least_grants
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from ansible_collections.pve.mobility.plugins.plugin_utils.judging import with_replicas

@@ -10,7 +10,7 @@ import yaml
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drift.wanted import VARIABLES
-from ansible_collections.pve.mobility.plugins.module_utils.model.known_guests import parse_known_guests
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.known_guests import parse_known_guests
 from ansible_collections.pve.mobility.plugins.module_utils.surface import run_module_work
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from ansible_collections.pve.mobility.plugins.plugin_utils.yaml_edit import edited

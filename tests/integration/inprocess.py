@@ -21,9 +21,9 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
     error_from_answer,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
+from ansible_collections.pve.mobility.plugins.module_utils.common.answer import response_data
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.host import Host
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot import reader
-from ansible_collections.pve.mobility.plugins.module_utils.model.answer import response_data
 from pve_lab.errors import ApiFault
 from pve_lab.remote_shell import run_line
 from tests.conformance.client import Cut, Fate, Lab

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.privileges import SHARED_USES, USES, Need, Use
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.privileges import SHARED_USES, USES, Need, Use
 from tests.conformance.client import Lab
 from tests.integration.as_user import Grant, call
 from tests.integration.recovery_case import bring_back, kill

@@ -9,7 +9,7 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked, Locked, TaskFailed
 from ansible_collections.pve.mobility.plugins.module_utils.execution.guest.closing import run_with_closing_look
 from ansible_collections.pve.mobility.plugins.module_utils.execution.locate import read_resources
-from ansible_collections.pve.mobility.plugins.module_utils.model.final_state import GuestStart
+from ansible_collections.pve.mobility.plugins.module_utils.model.verdicts.final_state import GuestStart
 from tests.chaos.wire import scratch
 from tests.conformance.client import Lab
 from tests.integration import test_identity as identity

@@ -12,7 +12,7 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import MobilityError
 from ansible_collections.pve.mobility.plugins.module_utils.execution.api_access import from_options, run
-from ansible_collections.pve.mobility.plugins.module_utils.model.privileges import FEATURES
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.privileges import FEATURES
 from tests.bench.adhoc import call as adhoc
 from tests.conformance.client import Lab
 from tests.integration.as_user import Outcome, call, grant

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.privileges import FEATURES, needs_of
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.privileges import FEATURES, needs_of
 from tests.integration.as_user import call, grant
 from tests.integration.drain_case import drain, moves, session, start, where
 from tests.integration.inprocess import Killed

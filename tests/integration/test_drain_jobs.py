@@ -14,7 +14,7 @@ from pathlib import Path
 import ansible_runner
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.record import current_records
+from ansible_collections.pve.mobility.plugins.module_utils.model.records.record import current_records
 from ansible_collections.pve.mobility.plugins.module_utils.work.owner import _is_gone
 from tests.integration.drain_case import CLUSTER
 from tests.integration.harness import HUNG, running_lab

@@ -16,7 +16,7 @@ from xml.etree import ElementTree
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import snapshot_ids
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
 from tests.chaos import drift_world as world
 from tests.chaos.judge import running
 from tests.conformance.client import Lab

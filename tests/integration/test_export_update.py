@@ -9,7 +9,7 @@ import difflib
 import pytest
 import yaml
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.errors import Invalid
+from ansible_collections.pve.mobility.plugins.module_utils.common.errors import Invalid
 from ansible_collections.pve.mobility.plugins.module_utils.planning.drift.changes import (
     describe_changes as listed_changes,
 )

@@ -4,7 +4,7 @@
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.privileges import FEATURES
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.privileges import FEATURES
 from ansible_collections.pve.mobility.plugins.module_utils.planning.access import AccessScope, least_grants
 from tests.chaos.tokens import RULES
 from tests.conformance.client import Lab

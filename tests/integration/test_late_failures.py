@@ -8,7 +8,7 @@ import pkgutil
 import pytest
 
 from ansible_collections.pve.mobility.plugins import modules
-from ansible_collections.pve.mobility.plugins.module_utils.model.privileges import REMOTE_USES, USES, needs_of
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.privileges import REMOTE_USES, USES, needs_of
 from tests.chaos.two_clusters import MAPS, TwoClusters, shipped
 from tests.chaos.wire import connected, scratch
 from tests.integration import recovery_case, test_import_vm, test_offsite_site_restore

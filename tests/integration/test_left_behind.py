@@ -14,9 +14,9 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.co
     SnapshotParts,
     collect_snapshot,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.model.left_behind import recorded_leftovers
-from ansible_collections.pve.mobility.plugins.module_utils.model.record import RecordFlag, WorkRecord
-from ansible_collections.pve.mobility.plugins.module_utils.model.zfs_facts import parse_zfs_facts
+from ansible_collections.pve.mobility.plugins.module_utils.model.records.left_behind import recorded_leftovers
+from ansible_collections.pve.mobility.plugins.module_utils.model.records.record import RecordFlag, WorkRecord
+from ansible_collections.pve.mobility.plugins.module_utils.model.zfs.zfs_facts import parse_zfs_facts
 from pve_lab.control import execute
 from tests.integration.inprocess import LabSession, reading
 from tests.integration.lab_host import LabHost

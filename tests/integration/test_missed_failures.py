@@ -11,8 +11,8 @@ import shlex
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.clock import Clock
-from ansible_collections.pve.mobility.plugins.module_utils.model.replica_failure import explain_failure
-from ansible_collections.pve.mobility.plugins.module_utils.model.replication import ReplicationJob
+from ansible_collections.pve.mobility.plugins.module_utils.model.replication.jobs import ReplicationJob
+from ansible_collections.pve.mobility.plugins.module_utils.model.replication.replica_failure import explain_failure
 from ansible_collections.pve.mobility.plugins.module_utils.work.claims import Claim, Claims
 from tests.conformance.client import Lab
 from tests.integration.by_token import audit, succeeds, task

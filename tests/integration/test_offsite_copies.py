@@ -11,8 +11,8 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.offsite import noted_offsite_jobs
-from ansible_collections.pve.mobility.plugins.module_utils.model.record import current_records
+from ansible_collections.pve.mobility.plugins.module_utils.model.records.offsite import noted_offsite_jobs
+from ansible_collections.pve.mobility.plugins.module_utils.model.records.record import current_records
 from pve_lab.node_hosts import write
 from tests.integration.harness import Lab, Outcome, play, running_lab
 

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.controller import controller_warnings
-from ansible_collections.pve.mobility.plugins.module_utils.model.schedule import longest_gap
+from ansible_collections.pve.mobility.plugins.module_utils.model.replication.schedule import longest_gap
 from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import serialize_snapshot
 from ansible_collections.pve.mobility.plugins.module_utils.planning.drain import plan_drain
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Pinned, Policy

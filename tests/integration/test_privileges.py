@@ -16,7 +16,7 @@ import yaml
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import PermissionDenied
 from ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade.policy import require_complete_snapshot
-from ansible_collections.pve.mobility.plugins.module_utils.model.privileges import USES, Lack, Need, needs_of
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.privileges import USES, Lack, Need, needs_of
 from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import deserialize_snapshot
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import ClusterState
 from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_cluster

@@ -10,7 +10,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.connection import
 from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
 from ansible_collections.pve.mobility.plugins.module_utils.execution.remote.belongings import _join_pool
 from ansible_collections.pve.mobility.plugins.module_utils.execution.remote.side import Side
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
 from ansible_collections.pve.mobility.plugins.module_utils.work.record import Records
 from ansible_collections.pve.mobility.plugins.module_utils.work.stores import PoolStore
 from tests.integration import test_upgrade_steps as steps

@@ -10,7 +10,7 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked
 from ansible_collections.pve.mobility.plugins.module_utils.execution import status
-from ansible_collections.pve.mobility.plugins.module_utils.model.privileges import FEATURES, needs_of
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.privileges import FEATURES, needs_of
 from ansible_collections.pve.mobility.plugins.plugin_utils.inventory_shell import InventoryShell
 from pve_lab.guests.replication.jobs import jobs
 from tests.chaos.wire import ACCESS, connected

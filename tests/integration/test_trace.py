@@ -15,7 +15,7 @@ import pytest
 import yaml
 
 from ansible_collections.pve.mobility.plugins.module_utils.api import trace
-from ansible_collections.pve.mobility.plugins.module_utils.model.ignoring import ignoring
+from ansible_collections.pve.mobility.plugins.module_utils.common.ignoring import ignoring
 from ansible_collections.pve.mobility.plugins.module_utils.work import trace_file
 from pve_lab.node_hosts import write
 from tests.integration.harness import play, running_lab

@@ -8,7 +8,7 @@ import re
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.privileges import FEATURES, needs_of
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.privileges import FEATURES, needs_of
 from tests.integration import test_upgrade_steps as steps
 from tests.integration.as_user import call, grant
 from tests.integration.test_upgrade_steps import VM, assert_finished, job, places

@@ -13,7 +13,7 @@ from functools import partial
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import MobilityError, NodeUnreachable
-from ansible_collections.pve.mobility.plugins.module_utils.model.privileges import FEATURES, needs_of
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.privileges import FEATURES, needs_of
 from ansible_collections.pve.mobility.plugins.module_utils.work.record import Records
 from ansible_collections.pve.mobility.plugins.plugin_utils.reports import maintenance
 from pve_lab.pve.ceph import Ceph

@@ -265,7 +265,7 @@ def the_stream_of_a_healthy_node_is_killed(proof):
 
 @case("roll-back")
 def newer_data_of_a_replica_is_lost(proof):
-    proof.answers("model.datasets.Dataset.beyond", 0)
+    proof.answers("model.zfs.datasets.Dataset.beyond", 0)
     lab = interrupted()
     recover(lab)
     return running(lab) == [(100, "pve2")] and kept(lab, "pve2") == []

@@ -22,7 +22,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.packages im
 from ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade.request import from_variables
 from ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade.run import UpgradeTask
 from ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade.steps import run_step
-from ansible_collections.pve.mobility.plugins.module_utils.model.record import RecordOwner
+from ansible_collections.pve.mobility.plugins.module_utils.model.records.record import RecordOwner
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import Report
 from ansible_collections.pve.mobility.plugins.plugin_utils.reports.upgrade import of_journal
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.plan import upgrade_lines

@@ -72,7 +72,7 @@ def test_each_option_says_what_it_is_and_in_which_unit(module: Path) -> None:
 
 def kinds() -> set[str]:
     """Kinds of failures that the code knows."""
-    files = (CHECKOUT / "plugins" / "module_utils" / layer / "errors.py" for layer in ("api", "model"))
+    files = (CHECKOUT / "plugins" / "module_utils" / layer / "errors.py" for layer in ("api", "common"))
     text = "".join(file.read_text(encoding="utf-8") for file in files)
     return set(re.findall(r'^    kind = "(\w+)"$', text, re.MULTILINE))
 

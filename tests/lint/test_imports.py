@@ -17,6 +17,7 @@ import pytest
 CHECKOUT = Path(__file__).resolve().parents[2]
 COLLECTION = "ansible_collections.pve.mobility"
 UTILS = f"{COLLECTION}.plugins.module_utils"
+COMMON = f"{UTILS}.common"
 PLUGIN_UTILS = f"{COLLECTION}.plugins.plugin_utils"
 
 
@@ -35,30 +36,41 @@ class Layer:
 
 
 LAYERS = (
-    Layer("plugins/module_utils/model", allowed=()),
-    Layer("plugins/module_utils/checks", allowed=(f"{UTILS}.model",)),
-    Layer("plugins/module_utils/planning", allowed=(f"{UTILS}.model", f"{UTILS}.checks")),
+    Layer("plugins/module_utils/model", allowed=(COMMON,)),
+    Layer(
+        "plugins/module_utils/checks",
+        allowed=(
+            COMMON,
+            f"{UTILS}.model",
+        ),
+    ),
+    Layer("plugins/module_utils/planning", allowed=(COMMON, f"{UTILS}.model", f"{UTILS}.checks")),
     # The session decides nothing; it may put answers into the types of the model.
-    Layer("plugins/module_utils/api", allowed=(f"{UTILS}.model", "proxmoxer", "requests", "urllib3")),
-    Layer("plugins/module_utils/inputs", allowed=(f"{UTILS}.model", "openpyxl")),
+    Layer("plugins/module_utils/api", allowed=(COMMON, f"{UTILS}.model", "proxmoxer", "requests", "urllib3")),
+    Layer("plugins/module_utils/inputs", allowed=(COMMON, f"{UTILS}.model", "openpyxl")),
     # Translations of old names and formats into whatever has replaced them.
     Layer(
         "plugins/module_utils/compat",
-        allowed=tuple(f"{UTILS}.{name}" for name in ("api", "model", "planning", "inputs")),
+        allowed=tuple(f"{UTILS}.{name}" for name in ("api", "common", "model", "planning", "inputs")),
     ),
     # The engine knows no guests and no disks.
     Layer(
-        "plugins/module_utils/work", allowed=tuple(f"{UTILS}.{name}" for name in ("api", "model", "inputs", "compat"))
+        "plugins/module_utils/work",
+        allowed=tuple(f"{UTILS}.{name}" for name in ("api", "common", "model", "inputs", "compat")),
     ),
     Layer(
         "plugins/module_utils/execution",
         allowed=(
-            *(f"{UTILS}.{name}" for name in ("api", "model", "checks", "planning", "work", "inputs", "compat")),
+            *(
+                f"{UTILS}.{name}"
+                for name in ("api", "common", "model", "checks", "planning", "work", "inputs", "compat")
+            ),
             "jmespath",
         ),
     ),
     # Deprecated ways to call a module. They wrap its work, so only modules import them.
     Layer("plugins/module_utils/old_calls", allowed=(UTILS,)),
+    Layer("plugins/module_utils/common", allowed=()),
     Layer("plugins/callback", allowed=("ansible", UTILS, PLUGIN_UTILS)),
     Layer("plugins/filter", allowed=("ansible", UTILS)),
     Layer("plugins/modules", allowed=("ansible.module_utils", UTILS), forbidden=("proxmoxer", "requests")),
@@ -68,7 +80,7 @@ LAYERS = (
     # A witness that shares nothing with what it testifies about.
     Layer("lab/pve_lab", allowed=("aiohttp", "simpy", "yaml", "cryptography")),
 )
-PURE = ("plugins/module_utils/model", "plugins/module_utils/checks", "plugins/module_utils/planning")
+PURE = tuple(f"plugins/module_utils/{name}" for name in ("common", "model", "checks", "planning"))
 # What a layer without input and output has no use for.
 IMPURE = {
     "http",

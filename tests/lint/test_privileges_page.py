@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import yaml
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.privileges import FEATURES
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.privileges import FEATURES
 from tools.area import CHECKOUT
 from tools.privileges import PAGE, page
 

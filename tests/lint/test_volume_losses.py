@@ -12,7 +12,7 @@ from tools.step_search import steps
 from tools.volume_losses import GATED, SIGNS, SPARED
 
 CODE = CHECKOUT / "plugins" / "module_utils"
-VERDICTS = {f"model/unused.py:{name}" for name in ("judge", "judge_source", "judge_entry", "judge_vmid")}
+VERDICTS = {f"model/verdicts/unused.py:{name}" for name in ("judge", "judge_source", "judge_entry", "judge_vmid")}
 
 
 @cache

@@ -49,7 +49,7 @@ BY_STEP = {
     },
     "kill-receiver": {
         "execution/recovery/receivers.py": "_is_ours _has_sender _kill_on",
-        "model/streams.py": "has_sender",
+        "model/zfs/streams.py": "has_sender",
     },
     "roll-back": {
         "planning/recovery/rollback.py": "obstacle copy_commands plan_rollback _can_take_the_rest",
@@ -81,13 +81,14 @@ BY_STEP = {
 }
 BY_CONCERN = {
     "identity of guests": {
-        "model/identity.py": "compare_identities _known_and_equal _known_and_different",
+        "model/guests/identity.py": "compare_identities _known_and_equal _known_and_different",
         "execution/guest/debts.py": "_why_void",
         "execution/offsite/restore_guest.py": "require_same_guest",
     },
     "volumes that are needed": {
-        "model/unused.py": "judge_source judge_entry judge_vmid _objections_of_others _objections_of_unread_nodes",
-        "model/datasets.py": "linked_clones has_snapshot_of",
+        "model/verdicts/unused.py": "judge_source judge_entry judge_vmid _objections_of_others"
+        " _objections_of_unread_nodes",
+        "model/zfs/datasets.py": "linked_clones has_snapshot_of",
         "checks/sources.py": "check_source_users",
         "execution/volume_gate.py": "_ask",
         "execution/storage/old_disks.py": "require_sources_unneeded",
@@ -95,7 +96,7 @@ BY_CONCERN = {
         "execution/replication/repair.py": "_require_as_planned",
     },
     "debts": {
-        "model/pending_undo.py": "why_setting_is_held with_return_nodes deferred_returns",
+        "model/verdicts/pending_undo.py": "why_setting_is_held with_return_nodes deferred_returns",
         "planning/drift/found.py": "why_unmovable",
     },
     "versions": {"execution/upgrade/versions.py": "note_installed require_offered"},
@@ -134,7 +135,7 @@ BY_CONCERN = {
     },
     "tasks": {"api/task_list.py": "good bad since after succeeded not_failed"},
     "closing look": {
-        "model/final_state.py": "_classify_end _external_halt_reason _is_moving",
+        "model/verdicts/final_state.py": "_classify_end _external_halt_reason _is_moving",
         "planning/placement/verdict.py": "drain_verdict _why_backup_may_start",
         "execution/guest/halted.py": "halted_by halted_by_backups _backup_log_shows_halt",
         "execution/guest/paused.py": "_noted_as_running _nobody_has_paused",

@@ -20,7 +20,7 @@ It only shows progress:
 A default is no part of the code that is swapped:
   - "planning/drift/found.py why_unmovable FalseWithTrue False) -> str:"
   - "execution/node/restart.py restart_node FalseWithTrue False) -> None:"
-  - "model/identity.py compare_identities FalseWithTrue False) -> Sameness:"
+  - "model/guests/identity.py compare_identities FalseWithTrue False) -> Sameness:"
 df prints a line for each path, or fails before this:
   - "execution/packages/space.py require_space TrueWithFalse True):"
 It only saves a request:

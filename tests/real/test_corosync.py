@@ -8,7 +8,7 @@ from contextlib import ExitStack
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.votes import parse_votes, spare_by_corosync
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.votes import parse_votes, spare_by_corosync
 from pve_lab.control import execute
 from tests.conformance.client import Lab
 from tests.real import require, require_namespaces

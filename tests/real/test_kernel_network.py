@@ -8,12 +8,12 @@ import subprocess
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.networks import LIST_ADDRESSES
-from ansible_collections.pve.mobility.plugins.module_utils.model.kernel_network import (
+from ansible_collections.pve.mobility.plugins.module_utils.model.network.interfaces import Interface
+from ansible_collections.pve.mobility.plugins.module_utils.model.network.kernel_network import (
     links_in_report,
     merge_with_kernel_links,
     parse_kernel_links,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.model.network import Interface
 from tests.real.shells.cluster import own_network
 
 SET_UP = """

@@ -14,7 +14,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.connection import
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked, TaskFailed
 from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
 from ansible_collections.pve.mobility.plugins.module_utils.execution.packages.run import PackageRequest, run
-from ansible_collections.pve.mobility.plugins.module_utils.model.apt_sources import ENTERPRISE
+from ansible_collections.pve.mobility.plugins.module_utils.model.software.apt_sources import ENTERPRISE
 from tests.integration import test_node_packages as simulated
 from tests.integration.harness import running_lab
 from tests.real.debian_root import debian_root

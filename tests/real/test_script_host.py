@@ -5,7 +5,7 @@
 import subprocess
 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.host import Output, ScriptHost
-from ansible_collections.pve.mobility.plugins.module_utils.model.streams import LIST_STREAMS
+from ansible_collections.pve.mobility.plugins.module_utils.model.zfs.streams import LIST_STREAMS
 from tests.real import require
 
 

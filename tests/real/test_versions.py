@@ -10,7 +10,10 @@ import subprocess
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked
-from ansible_collections.pve.mobility.plugins.module_utils.model.hypervisor import hypervisor_versions, is_newer
+from ansible_collections.pve.mobility.plugins.module_utils.model.software.hypervisor import (
+    hypervisor_versions,
+    is_newer,
+)
 from tests.real import require
 from tests.real import test_packages as real
 from tests.real.debian_root import debian_root

@@ -6,8 +6,8 @@ from __future__ import annotations
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.access import Access, RoleGrant, Token
-from ansible_collections.pve.mobility.plugins.module_utils.model.privileges import (
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.access import Access, RoleGrant, Token
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.privileges import (
     FEATURES,
     REMOTE_USES,
     SHARED_USES,

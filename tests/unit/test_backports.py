@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.backports import HANDS_OVER_MTU, INHERITS_MTU
+from ansible_collections.pve.mobility.plugins.module_utils.model.software.backports import HANDS_OVER_MTU, INHERITS_MTU
 
 
 @pytest.mark.parametrize(

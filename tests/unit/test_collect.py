@@ -26,7 +26,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.co
     SnapshotParts,
     collect_snapshot,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
 
 ALL = {"/": {"Sys.Audit": 1, "VM.Audit": 1, "Datastore.Audit": 1, "SDN.Audit": 1, "Mapping.Audit": 1}}
 

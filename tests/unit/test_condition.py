@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
-from ansible_collections.pve.mobility.plugins.module_utils.model.condition import Condition, guest_status
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.condition import Condition, guest_status
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
 
 
 @pytest.mark.parametrize(

@@ -10,14 +10,14 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.datacenter import (
+from ansible_collections.pve.mobility.plugins.module_utils.common.errors import Invalid
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.datacenter import (
     current_options,
     format_options,
     parse_wanted_options,
     plan_datacenter_change,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.model.errors import Invalid
-from ansible_collections.pve.mobility.plugins.module_utils.model.release import DATACENTER, STORAGE
+from ansible_collections.pve.mobility.plugins.module_utils.model.software.release import DATACENTER, STORAGE
 
 FOUND: dict[str, Any] = {
     "migration": {"type": "secure", "network": "10.0.0.0/24"},

@@ -9,7 +9,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.checks.migration_netw
     NodeNetwork,
     check_network_on_nodes,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.model.network import Interface, NetworkEvidence
+from ansible_collections.pve.mobility.plugins.module_utils.model.network.interfaces import Interface, NetworkEvidence
 
 NETWORK = "10.10.0.0/24"
 KERNEL = NetworkEvidence(from_kernel=True)

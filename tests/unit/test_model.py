@@ -10,41 +10,48 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.backup import parse_backup_job
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import parse_resources
-from ansible_collections.pve.mobility.plugins.module_utils.model.disk import DiskKind
-from ansible_collections.pve.mobility.plugins.module_utils.model.guest_config import GuestConfig, parse_guest_config
-from ansible_collections.pve.mobility.plugins.module_utils.model.ha import parse_ha_status
-from ansible_collections.pve.mobility.plugins.module_utils.model.ha_config import (
-    parse_groups_as_rules,
-    parse_ha_resource,
-    parse_ha_rule,
-)
-from ansible_collections.pve.mobility.plugins.module_utils.model.history import (
+from ansible_collections.pve.mobility.plugins.module_utils.common.propstring import parse_size
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.history import (
     ObservedMove,
     peak_rates,
     summarize_moves,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.model.mapping import parse_resource_mapping
-from ansible_collections.pve.mobility.plugins.module_utils.model.network import parse_interfaces, parse_vnet, parse_zone
-from ansible_collections.pve.mobility.plugins.module_utils.model.node_facts import (
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.mapping import parse_resource_mapping
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.node_facts import (
     NodeFacts,
     package_fields,
     status_fields,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.model.options import parse_cluster_options
-from ansible_collections.pve.mobility.plugins.module_utils.model.propstring import parse_size
-from ansible_collections.pve.mobility.plugins.module_utils.model.release import Version, parse_version
-from ansible_collections.pve.mobility.plugins.module_utils.model.replication import parse_replication_job
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.options import parse_cluster_options
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import parse_resources
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.unknown import Unknown
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.backup import parse_backup_job
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.guest_config import (
+    GuestConfig,
+    parse_guest_config,
+)
+from ansible_collections.pve.mobility.plugins.module_utils.model.ha.ha_config import (
+    parse_groups_as_rules,
+    parse_ha_resource,
+    parse_ha_rule,
+)
+from ansible_collections.pve.mobility.plugins.module_utils.model.ha.manager import parse_ha_status
+from ansible_collections.pve.mobility.plugins.module_utils.model.network.interfaces import (
+    parse_interfaces,
+    parse_vnet,
+    parse_zone,
+)
+from ansible_collections.pve.mobility.plugins.module_utils.model.replication.jobs import parse_replication_job
+from ansible_collections.pve.mobility.plugins.module_utils.model.software.release import Version, parse_version
+from ansible_collections.pve.mobility.plugins.module_utils.model.software.version import Machine, is_older_version
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import ClusterState
-from ansible_collections.pve.mobility.plugins.module_utils.model.storage import (
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.disk import DiskKind
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.storages import (
     may_be_same_volume,
     parse_storage,
     parse_storage_status,
     storage_aliases,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.model.unknown import Unknown
-from ansible_collections.pve.mobility.plugins.module_utils.model.version import Machine, is_older_version
 
 GIB = 2**30
 

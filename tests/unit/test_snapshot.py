@@ -15,38 +15,47 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from ansible_collections.pve.mobility.plugins.module_utils.common.errors import Invalid
 from ansible_collections.pve.mobility.plugins.module_utils.inputs.files import read_document
 from ansible_collections.pve.mobility.plugins.module_utils.model.anonymize import REMOVED, anonymize
-from ansible_collections.pve.mobility.plugins.module_utils.model.backup import parse_backup_job
-from ansible_collections.pve.mobility.plugins.module_utils.model.ceph import Ceph, CephCheck, CephDaemon, CephPool
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest, Node
-from ansible_collections.pve.mobility.plugins.module_utils.model.errors import Invalid
-from ansible_collections.pve.mobility.plugins.module_utils.model.guest_config import parse_guest_config
-from ansible_collections.pve.mobility.plugins.module_utils.model.ha import parse_ha_status
-from ansible_collections.pve.mobility.plugins.module_utils.model.ha_config import parse_ha_resource, parse_ha_rule
-from ansible_collections.pve.mobility.plugins.module_utils.model.history import ObservedMove
-from ansible_collections.pve.mobility.plugins.module_utils.model.left_behind import LeftBehind
-from ansible_collections.pve.mobility.plugins.module_utils.model.mapping import parse_resource_mapping
-from ansible_collections.pve.mobility.plugins.module_utils.model.move_failure import FailedMove, Symptom
-from ansible_collections.pve.mobility.plugins.module_utils.model.network import parse_interfaces, parse_vnet, parse_zone
-from ansible_collections.pve.mobility.plugins.module_utils.model.node_facts import NodeFacts, status_fields
-from ansible_collections.pve.mobility.plugins.module_utils.model.offsite import OffsitePlace
-from ansible_collections.pve.mobility.plugins.module_utils.model.options import parse_cluster_options
-from ansible_collections.pve.mobility.plugins.module_utils.model.record import WorkSummary
-from ansible_collections.pve.mobility.plugins.module_utils.model.replication import parse_replication_job
-from ansible_collections.pve.mobility.plugins.module_utils.model.running import RunningTask, RunningVm
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.ceph import (
+    Ceph,
+    CephCheck,
+    CephDaemon,
+    CephPool,
+)
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.history import ObservedMove
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.mapping import parse_resource_mapping
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.move_failure import FailedMove, Symptom
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.node_facts import NodeFacts, status_fields
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.options import parse_cluster_options
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest, Node
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.running import RunningTask, RunningVm
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.unknown import Unknown
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.votes import QDevice, Votes
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.backup import parse_backup_job
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.guest_config import parse_guest_config
+from ansible_collections.pve.mobility.plugins.module_utils.model.ha.ha_config import parse_ha_resource, parse_ha_rule
+from ansible_collections.pve.mobility.plugins.module_utils.model.ha.manager import parse_ha_status
+from ansible_collections.pve.mobility.plugins.module_utils.model.network.interfaces import (
+    parse_interfaces,
+    parse_vnet,
+    parse_zone,
+)
+from ansible_collections.pve.mobility.plugins.module_utils.model.records.left_behind import LeftBehind
+from ansible_collections.pve.mobility.plugins.module_utils.model.records.offsite import OffsitePlace
+from ansible_collections.pve.mobility.plugins.module_utils.model.records.record import WorkSummary
+from ansible_collections.pve.mobility.plugins.module_utils.model.replication.jobs import parse_replication_job
 from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import (
     deserialize_snapshot,
     serialize_snapshot,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import PARTS, ClusterState
-from ansible_collections.pve.mobility.plugins.module_utils.model.storage import (
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.storages import (
     SeenVolume,
     parse_storage,
     parse_storage_status,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.model.unknown import Unknown
-from ansible_collections.pve.mobility.plugins.module_utils.model.votes import QDevice, Votes
 
 SECRET = re.compile("acme", re.IGNORECASE)
 UPID = "UPID:acme-n1:000003FD:05265C00:6B013360:qmigrate:100:acmeadmin@pam:"

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.model import quantity
+from ansible_collections.pve.mobility.plugins.module_utils.common import quantity
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal import printer as terminal
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal import progress
 

@@ -11,12 +11,12 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Invalid
 from ansible_collections.pve.mobility.plugins.module_utils.argument_spec import normalize_options
-from ansible_collections.pve.mobility.plugins.module_utils.model.quantity import (
+from ansible_collections.pve.mobility.plugins.module_utils.common.quantity import (
     parse_rate_kib,
     parse_rate_mb,
     parse_seconds,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.model.spelling import likely_intended_names
+from ansible_collections.pve.mobility.plugins.module_utils.common.spelling import likely_intended_names
 from ansible_collections.pve.mobility.plugins.module_utils.surface import mask_secrets
 
 

@@ -24,7 +24,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.other_t
 )
 from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.over_shell import read_over_shell
 from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.read import read_zfs
-from ansible_collections.pve.mobility.plugins.module_utils.model.zfs_owner import Owner
+from ansible_collections.pve.mobility.plugins.module_utils.model.zfs.zfs_owner import Owner
 
 POOL_LIST = "backup\t8000000000000\t7200000000000\t800000000000\t90\tDEGRADED\nrpool\t1.81T\t1.10T\t730G\t60%\tONLINE\n"
 

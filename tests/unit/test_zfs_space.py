@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.zfs_space import (
+from ansible_collections.pve.mobility.plugins.module_utils.model.zfs.zfs_space import (
     MIRROR,
     Vdev,
     VolumeCopy,

@@ -11,8 +11,8 @@ from __future__ import annotations
 import re
 from typing import Any
 
-from ..model import errors
-from ..model.unknown import REPORTED
+from ..common import errors
+from ..model.cluster.unknown import REPORTED
 
 Invalid = errors.Invalid
 MobilityError = errors.MobilityError

@@ -9,8 +9,8 @@ import re
 from dataclasses import dataclass, field
 from typing import Any
 
-from ..model.propstring import parse_size
-from ..model.quantity import parse_seconds
+from ..common.propstring import parse_size
+from ..common.quantity import parse_seconds
 from .tasks import strip_timestamp
 
 _SIZE = r"(\d+(?:\.\d+)? ?[KMGTP]?(?:iB|B)?)"

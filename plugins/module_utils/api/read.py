@@ -8,15 +8,15 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
-from ..model.cluster import Guest
-from ..model.condition import guest_status
-from ..model.disk_move import StoredVolume, parse_stored_volume
-from ..model.guest_config import GuestConfig, parse_guest_config
-from ..model.ha import HaStatus, parse_ha_status
-from ..model.ha_config import HaRule, parse_groups_as_rules, parse_ha_resource, parse_ha_rule
-from ..model.ignoring import ignoring, log_ignored
-from ..model.replication import ReplicationJob, parse_replication_job
-from ..model.storage import Storage, parse_storage
+from ..common.ignoring import ignoring, log_ignored
+from ..model.cluster.condition import guest_status
+from ..model.cluster.resources import Guest
+from ..model.guests.guest_config import GuestConfig, parse_guest_config
+from ..model.ha.ha_config import HaRule, parse_groups_as_rules, parse_ha_resource, parse_ha_rule
+from ..model.ha.manager import HaStatus, parse_ha_status
+from ..model.moves.disk_move import StoredVolume, parse_stored_volume
+from ..model.replication.jobs import ReplicationJob, parse_replication_job
+from ..model.storage.storages import Storage, parse_storage
 from .errors import ApiError, NotImplementedByRelease, PermissionDenied
 from .session import Session
 

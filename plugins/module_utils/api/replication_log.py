@@ -8,9 +8,9 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ..model.ignoring import ignoring
-from ..model.replica_failure import JobFailure, explain_failure
-from ..model.replication import ReplicationJob
+from ..common.ignoring import ignoring
+from ..model.replication.jobs import ReplicationJob
+from ..model.replication.replica_failure import JobFailure, explain_failure
 from .errors import ApiError
 from .session import Session
 from .tasks import explain_exit_code

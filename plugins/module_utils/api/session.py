@@ -16,8 +16,8 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Any, TypeVar
 
-from ..model.answer import response_data
-from ..model.kernel_network import KernelLink
+from ..common.answer import response_data
+from ..model.network.kernel_network import KernelLink
 from .answer_summary import summarize_answer
 from .clock import Clock
 from .connection import Connection

@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from ..model.running import RunningTask
+from ..model.cluster.running import RunningTask
 from .session import Session
 from .upid import Upid
 

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from ..model.record import PARENT_POOL
+from ..model.records.record import PARENT_POOL
 
 
 @dataclass(slots=True)

@@ -7,13 +7,13 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from ..model.cluster import Guest
-from ..model.disk import Disk
-from ..model.guest_config import GuestConfig
-from ..model.quantity import join_with_and
-from ..model.recovery import KIND, local_disks, restore_warning
-from ..model.replica import dataset_of, judge_replica
+from ..common.quantity import join_with_and
+from ..model.cluster.resources import Guest
+from ..model.guests.guest_config import GuestConfig
+from ..model.records.recovery import KIND, local_disks, restore_warning
 from ..model.state import ClusterState
+from ..model.storage.disk import Disk
+from ..model.verdicts.replica import dataset_of, judge_replica
 from .finding import Finding, Kind, Severity
 from .left_behind import LEFT_BEHIND
 from .scope import Scope

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ..model.propstring import natural_sort_key
+from ..common.propstring import natural_sort_key
 from .finding import Finding, Kind, Severity
 from .scope import Scope
 

@@ -6,13 +6,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from ..model.disk import DiskKind
-from ..model.grouped import group_by_key
-from ..model.move import MoveFacts
-from ..model.quantity import format_short_list, singular_or_plural
-from ..model.storage import Storage
-from ..model.storage_types import ZFS
-from ..model.volume_transfer import VolumeTransfer
+from ..common.grouped import group_by_key
+from ..common.quantity import format_short_list, singular_or_plural
+from ..model.moves.move import MoveFacts
+from ..model.moves.volume_transfer import VolumeTransfer
+from ..model.storage.disk import DiskKind
+from ..model.storage.storage_types import ZFS
+from ..model.storage.storages import Storage
 from .finding import Finding, Kind, Severity
 
 SNAPSHOT_LIVE = Kind(

@@ -6,8 +6,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ..model.move import MoveFacts
-from ..model.quantity import format_size
+from ..common.quantity import format_size
+from ..model.moves.move import MoveFacts
 from ..model.state import Load
 from .finding import Finding, Kind, Severity
 

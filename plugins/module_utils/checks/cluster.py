@@ -6,9 +6,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ..model.propstring import natural_sort_key
-from ..model.quantity import format_count
-from ..model.recovery import dead_node_remedy
+from ..common.propstring import natural_sort_key
+from ..common.quantity import format_count
+from ..model.records.recovery import dead_node_remedy
 from .finding import Finding, Kind, Severity
 from .scope import Scope
 

@@ -7,12 +7,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from ..model.cluster import Guest
-from ..model.condition import IO_ERROR, Condition
-from ..model.final_state import describe_down_state
-from ..model.move import MoveFacts
-from ..model.quantity import format_short_list
-from ..model.start_command import start_command
+from ..common.quantity import format_short_list
+from ..model.cluster.condition import IO_ERROR, Condition
+from ..model.cluster.resources import Guest
+from ..model.guests.start_command import start_command
+from ..model.moves.move import MoveFacts
+from ..model.verdicts.final_state import describe_down_state
 from .finding import Finding, Kind, Severity, finding
 from .locks import stale_lock_remedy
 from .scope import Scope

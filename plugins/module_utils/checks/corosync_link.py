@@ -7,9 +7,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from ..model.quantity import format_short_list
+from ..common.quantity import format_short_list
+from ..model.cluster.thresholds import Thresholds
 from ..model.state import ClusterState
-from ..model.thresholds import Thresholds
 from .finding import Finding, Kind, Severity
 from .links import known_link_mbit, migration_ports, ports_in_network
 

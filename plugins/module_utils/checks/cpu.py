@@ -6,10 +6,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ..model.guest_config import CpuType
-from ..model.move import MoveFacts
-from ..model.node_facts import Cpu
-from ..model.quantity import format_short_list
+from ..common.quantity import format_short_list
+from ..model.cluster.node_facts import Cpu
+from ..model.guests.guest_config import CpuType
+from ..model.moves.move import MoveFacts
 from .cpu_models import PASSES_THROUGH, lost_features, required_cpu_flags
 from .finding import Finding, Kind, Severity
 

@@ -6,12 +6,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ..model.guest_config import GuestConfig
-from ..model.mapped_devices import device_counts_by_vm, mapped_device_count, wanted_device_counts
-from ..model.move import Mode, MoveFacts
-from ..model.propstring import parse_properties
-from ..model.quantity import format_count, format_short_list
-from ..model.release import parse_version
+from ..common.propstring import parse_properties
+from ..common.quantity import format_count, format_short_list
+from ..model.guests.guest_config import GuestConfig
+from ..model.moves.mapped_devices import device_counts_by_vm, mapped_device_count, wanted_device_counts
+from ..model.moves.move import Mode, MoveFacts
+from ..model.software.release import parse_version
 from .finding import Finding, Kind, Severity
 
 PASSTHROUGH = Kind("passthrough", Severity.BLOCK)

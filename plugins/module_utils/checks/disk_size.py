@@ -7,11 +7,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from ..model.cluster import Guest
-from ..model.disk import Disk, DiskKind
-from ..model.disk_move import MIB, DiskMove
-from ..model.move import MoveFacts
-from ..model.storage_types import storage_type
+from ..model.cluster.resources import Guest
+from ..model.moves.disk_move import MIB, DiskMove
+from ..model.moves.move import MoveFacts
+from ..model.storage.disk import Disk, DiskKind
+from ..model.storage.storage_types import storage_type
 from .finding import Finding, Kind, Severity
 
 SIZE = Kind("disk-size-unaligned", Severity.BLOCK)

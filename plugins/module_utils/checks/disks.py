@@ -7,16 +7,16 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 
-from ..model.disk import DiskKind, is_foreign, owner_of, volume_name
-from ..model.disk_move import DiskMove
-from ..model.propstring import natural_sort_key
-from ..model.quantity import format_count, format_size
-from ..model.release import format_version
-from ..model.replica_failure import load_key_command
-from ..model.replication import ReplicationJob
-from ..model.storage import DISK_CONTENT, accepted_disk_content
-from ..model.storage_types import ZFS
-from ..model.zfs_space import SpaceNeed
+from ..common.propstring import natural_sort_key
+from ..common.quantity import format_count, format_size
+from ..model.moves.disk_move import DiskMove
+from ..model.replication.jobs import ReplicationJob
+from ..model.replication.replica_failure import load_key_command
+from ..model.software.release import format_version
+from ..model.storage.disk import DiskKind, is_foreign, owner_of, volume_name
+from ..model.storage.storage_types import ZFS
+from ..model.storage.storages import DISK_CONTENT, accepted_disk_content
+from ..model.zfs.zfs_space import SpaceNeed
 from . import disk_size, formats, receiving_pool, thin_pools
 from .devices import TPM_ADDRESS_SINCE
 from .finding import Finding, Kind, Severity

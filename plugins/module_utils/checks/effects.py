@@ -10,8 +10,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 from typing import Generic, TypeVar
 
-from ..model.disk_move import DiskMove
-from ..model.move import MoveFacts
+from ..model.moves.disk_move import DiskMove
+from ..model.moves.move import MoveFacts
 from . import (
     blocking,
     capacity,

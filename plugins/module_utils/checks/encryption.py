@@ -9,15 +9,15 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ..model.backports import SENDS_ENCRYPTED
-from ..model.cluster import Guest
-from ..model.move import MoveFacts
-from ..model.move_failure import encryption_upgrade_advice
-from ..model.replica import replicated_disks
+from ..model.cluster.move_failure import encryption_upgrade_advice
+from ..model.cluster.resources import Guest
+from ..model.moves.move import MoveFacts
+from ..model.moves.volume_transfer import VolumeTransfer
+from ..model.software.backports import SENDS_ENCRYPTED
 from ..model.state import ClusterState
-from ..model.storage import Storage
-from ..model.storage_types import ZFS
-from ..model.volume_transfer import VolumeTransfer
+from ..model.storage.storage_types import ZFS
+from ..model.storage.storages import Storage
+from ..model.verdicts.replica import replicated_disks
 from .disks import DECRYPTED, ENCRYPTION_UNKNOWN, KEY_NOT_LOADED, key_not_loaded_finding
 from .finding import Finding, Kind, Severity
 

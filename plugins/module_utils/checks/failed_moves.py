@@ -6,10 +6,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ..model.move import MoveFacts
-from ..model.move_failure import explain_move
-from ..model.replica_failure import explain_failure
-from ..model.replication import ReplicationJob
+from ..model.cluster.move_failure import explain_move
+from ..model.moves.move import MoveFacts
+from ..model.replication.jobs import ReplicationJob
+from ..model.replication.replica_failure import explain_failure
 from ..model.state import ClusterState
 from .finding import Finding, Kind, Severity
 

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any
 
-from ..model.codec import serialize
+from ..common.codec import serialize
 
 
 class Severity(enum.Enum):

@@ -6,10 +6,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ..model.disk_move import SMALL
-from ..model.move import MoveFacts
-from ..model.storage import Storage, accepted_disk_content
-from ..model.volume_transfer import VolumeTransfer
+from ..model.moves.disk_move import SMALL
+from ..model.moves.move import MoveFacts
+from ..model.moves.volume_transfer import VolumeTransfer
+from ..model.storage.storages import Storage, accepted_disk_content
 from .finding import Finding, Kind, Severity
 
 FORMAT = Kind(

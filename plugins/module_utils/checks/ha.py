@@ -7,12 +7,12 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 
-from ..model.cluster import Guest
-from ..model.ha import MOVING, HaStatus, Service
-from ..model.ha_config import HaRule
-from ..model.move import MoveFacts
-from ..model.predicted_precondition import enforces_node_affinity, nodes_barred_by_affinity
-from ..model.propstring import natural_sort_key
+from ..common.propstring import natural_sort_key
+from ..model.cluster.resources import Guest
+from ..model.ha.ha_config import HaRule
+from ..model.ha.manager import MOVING, HaStatus, Service
+from ..model.moves.move import MoveFacts
+from ..model.moves.predicted_precondition import enforces_node_affinity, nodes_barred_by_affinity
 from .finding import Finding, Kind, Severity
 from .scope import Scope
 

@@ -6,12 +6,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ..model.cluster import Guest
-from ..model.guest_config import GuestConfig
-from ..model.ha_config import allowed_nodes
-from ..model.propstring import natural_sort_key
-from ..model.quantity import singular_or_plural
-from ..model.replica import dataset_of
+from ..common.propstring import natural_sort_key
+from ..common.quantity import singular_or_plural
+from ..model.cluster.resources import Guest
+from ..model.guests.guest_config import GuestConfig
+from ..model.ha.ha_config import allowed_nodes
+from ..model.verdicts.replica import dataset_of
 from .finding import Finding, Kind, Severity
 from .scope import Scope
 

@@ -8,9 +8,9 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from functools import cached_property
 
-from ..model.grouped import group_by_key
-from ..model.ha_config import NODES, RESOURCES, HaRule
-from ..model.quantity import format_count, format_short_list
+from ..common.grouped import group_by_key
+from ..common.quantity import format_count, format_short_list
+from ..model.ha.ha_config import NODES, RESOURCES, HaRule
 from .finding import Finding, block
 
 

@@ -8,11 +8,11 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 
-from ..model.disk_move import MIB, StoragePlace
-from ..model.foreign_vm import ForeignVm, NewVm
-from ..model.propstring import parse_int
-from ..model.quantity import and_more, format_count, format_size
-from ..model.storage import accepted_disk_content
+from ..common.propstring import parse_int
+from ..common.quantity import and_more, format_count, format_size
+from ..model.guests.foreign_vm import ForeignVm, NewVm
+from ..model.moves.disk_move import MIB, StoragePlace
+from ..model.storage.storages import accepted_disk_content
 from .finding import Finding, Kind, Severity
 from .thin_pools import judge_metadata
 

@@ -9,8 +9,8 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from types import ModuleType
 
-from ..model.disk_move import DiskMove
-from ..model.move import MoveFacts
+from ..model.moves.disk_move import DiskMove
+from ..model.moves.move import MoveFacts
 from . import (
     absent_disks,
     backup,

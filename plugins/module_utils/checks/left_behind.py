@@ -6,14 +6,14 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping
 
-from ..model.cluster import Guest
-from ..model.disk import volume_name
-from ..model.left_behind import DATASET, FAILBACK, GUEST, SOURCE, LeftBehind, failback_command, kept_datasets
-from ..model.recovery import KIND, recover_node_command
-from ..model.replica import dataset_of
+from ..model.cluster.resources import Guest
+from ..model.records.left_behind import DATASET, FAILBACK, GUEST, SOURCE, LeftBehind, failback_command, kept_datasets
+from ..model.records.recovery import KIND, recover_node_command
 from ..model.state import ClusterState
-from ..model.storage import SeenVolume
-from ..model.unused import VolumeUsers
+from ..model.storage.disk import volume_name
+from ..model.storage.storages import SeenVolume
+from ..model.verdicts.replica import dataset_of
+from ..model.verdicts.unused import VolumeUsers
 from .finding import Finding, Kind, Severity
 from .scope import Scope
 

@@ -7,9 +7,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 
-from ..model.quantity import format_short_list
+from ..common.quantity import format_short_list
+from ..model.cluster.thresholds import Thresholds
 from ..model.state import ClusterState
-from ..model.thresholds import Thresholds
 from .finding import Finding, Kind, Severity
 from .migration_network import CheckedNetwork, NetworkPlace, check_network_on_nodes, node_network
 from .scope import Scope

@@ -7,9 +7,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from ..model.cluster import Guest
-from ..model.move import MoveFacts
-from ..model.running import RunningTask
+from ..model.cluster.resources import Guest
+from ..model.cluster.running import RunningTask
+from ..model.moves.move import MoveFacts
 from .finding import Finding, Kind, Severity
 from .tasks import describe_task, lock_holder
 

@@ -8,9 +8,9 @@ import re
 from collections.abc import Iterator
 from typing import Any
 
-from ..model.discs import why_disc_stays
-from ..model.disk import DiskKind
-from ..model.move import MoveFacts
+from ..model.moves.discs import why_disc_stays
+from ..model.moves.move import MoveFacts
+from ..model.storage.disk import DiskKind
 from .finding import Finding, Kind, Severity
 
 LOCAL_MEDIA = Kind("local-media", Severity.BLOCK)

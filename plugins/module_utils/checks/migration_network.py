@@ -14,13 +14,13 @@ import ipaddress
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
 
-from ..model.grouped import group_by_key
-from ..model.move import MoveFacts
-from ..model.network import Interface, NetworkEvidence, addresses_in_network, effective_mtu
-from ..model.node_facts import NodeFacts
-from ..model.options import ClusterOptions
-from ..model.propstring import natural_sort_key
-from ..model.quantity import format_short_list
+from ..common.grouped import group_by_key
+from ..common.propstring import natural_sort_key
+from ..common.quantity import format_short_list
+from ..model.cluster.node_facts import NodeFacts
+from ..model.cluster.options import ClusterOptions
+from ..model.moves.move import MoveFacts
+from ..model.network.interfaces import Interface, NetworkEvidence, addresses_in_network, effective_mtu
 from ..model.state import ClusterState
 from .finding import Finding, Kind, Severity
 from .network import how_to_apply, how_to_be_sure

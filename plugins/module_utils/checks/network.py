@@ -11,12 +11,12 @@ import re
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
-from ..model.backports import PORTS_BY_KIND, recognizes_port_kind
-from ..model.cluster import Guest
-from ..model.guest_config import Nic
-from ..model.move import Mode, MoveFacts
-from ..model.network import Interface, NetworkEvidence, effective_mtu, parse_ranges
-from ..model.precondition import Precondition
+from ..model.cluster.resources import Guest
+from ..model.guests.guest_config import Nic
+from ..model.guests.precondition import Precondition
+from ..model.moves.move import Mode, MoveFacts
+from ..model.network.interfaces import Interface, NetworkEvidence, effective_mtu, parse_ranges
+from ..model.software.backports import PORTS_BY_KIND, recognizes_port_kind
 from ..model.state import ClusterState
 from .finding import Finding, Kind, Severity
 

@@ -7,9 +7,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from ..model.guest_config import GuestConfig
-from ..model.move import Mode, MoveFacts
-from ..model.network import parse_ranges
+from ..model.guests.guest_config import GuestConfig
+from ..model.moves.move import Mode, MoveFacts
+from ..model.network.interfaces import parse_ranges
 from .finding import Finding, Kind, Severity
 
 HOOKSCRIPT = Kind("hookscript-local", Severity.BLOCK, "put the script on shared storage, or copy it to the target")

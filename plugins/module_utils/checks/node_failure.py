@@ -6,9 +6,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from ..model.cluster import Guest
-from ..model.grouped import group_by_key
-from ..model.quantity import format_count, format_short_clauses, format_short_list
+from ..common.grouped import group_by_key
+from ..common.quantity import format_count, format_short_clauses, format_short_list
+from ..model.cluster.resources import Guest
 from .finding import Finding, Kind, Severity
 
 QUORUM = Kind("failover-quorum", Severity.WARN, "bring back offline nodes and the QDevice, or add a node or a QDevice")

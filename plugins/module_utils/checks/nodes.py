@@ -6,10 +6,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ..model.move import MoveFacts
-from ..model.recovery import dead_node_remedy
+from ..model.cluster.unknown import Unknown
+from ..model.moves.move import MoveFacts
+from ..model.records.recovery import dead_node_remedy
 from ..model.state import ClusterState
-from ..model.unknown import Unknown
 from .finding import Finding, Kind, Severity
 from .scope import Scope
 

@@ -6,12 +6,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ..model.grouped import group_by_key
-from ..model.kernel import kernels_in
-from ..model.node_facts import NodeFacts
-from ..model.old_code import QEMU_PACKAGE, is_older_qemu
-from ..model.quantity import format_short_list, singular_or_plural
-from ..model.version import is_older_version
+from ..common.grouped import group_by_key
+from ..common.quantity import format_short_list, singular_or_plural
+from ..model.cluster.node_facts import NodeFacts
+from ..model.software.kernel import kernels_in
+from ..model.software.old_code import QEMU_PACKAGE, is_older_qemu
+from ..model.software.version import is_older_version
 from .finding import Finding, Kind, Severity
 from .scope import Scope
 

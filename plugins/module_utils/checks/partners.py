@@ -8,9 +8,9 @@ import re
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 
-from ..model.cluster import Guest
-from ..model.move import Mode, MoveFacts, default_move_mode
-from ..model.predicted_precondition import predict_precondition
+from ..model.cluster.resources import Guest
+from ..model.moves.move import Mode, MoveFacts, default_move_mode
+from ..model.moves.predicted_precondition import predict_precondition
 from .finding import Finding, Kind, Severity
 
 PARTNER_STUCK = Kind("ha-partner-stuck", Severity.BLOCK)

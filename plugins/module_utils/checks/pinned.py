@@ -6,8 +6,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from ..model.cluster import Guest, Node
-from ..model.quantity import format_short_clauses
+from ..common.quantity import format_short_clauses
+from ..model.cluster.resources import Guest, Node
 from .finding import Finding, Kind, Severity
 
 PINNED = Kind("pinned", Severity.WARN)

@@ -7,15 +7,15 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from ..model.cluster import Guest
-from ..model.grouped import group_by_key
-from ..model.ha_config import RESOURCES, HaRule
-from ..model.ha_placement import as_ha_rules, normalize_ha_rule
-from ..model.move import MoveFacts
-from ..model.placement import APART, PlacementRule
-from ..model.propstring import natural_sort_key
-from ..model.quantity import format_short_list
+from ..common.grouped import group_by_key
+from ..common.propstring import natural_sort_key
+from ..common.quantity import format_short_list
+from ..model.cluster.resources import Guest
+from ..model.guests.placement import APART, PlacementRule
+from ..model.ha.ha_config import RESOURCES, HaRule
+from ..model.moves.move import MoveFacts
 from ..model.state import ClusterState
+from ..model.verdicts.ha_placement import as_ha_rules, normalize_ha_rule
 from .finding import Finding, Kind, Severity, finding
 from .scope import Scope
 

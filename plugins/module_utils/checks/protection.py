@@ -6,12 +6,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from ..model.cluster import Guest
-from ..model.disk_move import DiskMove
-from ..model.move import MoveFacts
-from ..model.protection import BACKUP, OFFSITE, Loss, lost_by_move
-from ..model.quantity import join_with_and
+from ..common.quantity import join_with_and
+from ..model.cluster.resources import Guest
+from ..model.moves.disk_move import DiskMove
+from ..model.moves.move import MoveFacts
 from ..model.state import ClusterState
+from ..model.verdicts.protection import BACKUP, OFFSITE, Loss, lost_by_move
 from .finding import Finding, Kind, Severity
 from .scope import Scope
 

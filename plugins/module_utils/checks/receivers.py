@@ -6,11 +6,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from ..model.cluster import Guest
-from ..model.quantity import format_duration
+from ..common.quantity import format_duration
+from ..model.cluster.resources import Guest
 from ..model.state import ClusterState
-from ..model.storage_types import ZFS
-from ..model.streams import StreamReceiver, kill_receiver_command
+from ..model.storage.storage_types import ZFS
+from ..model.zfs.streams import StreamReceiver, kill_receiver_command
 from .finding import Finding, Kind, Severity
 from .scope import Scope
 

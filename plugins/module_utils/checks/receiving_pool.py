@@ -10,12 +10,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
-from ..model.cluster import Guest
-from ..model.disk_move import StoragePlace
+from ..model.cluster.resources import Guest
+from ..model.cluster.thresholds import Thresholds
+from ..model.moves.disk_move import StoragePlace
 from ..model.state import ClusterState
-from ..model.storage import ThinMetadata
-from ..model.thresholds import Thresholds
-from ..model.zfs_space import SpaceNeed
+from ..model.storage.storages import ThinMetadata
+from ..model.zfs.zfs_space import SpaceNeed
 from .finding import Finding, Kind, Severity
 from .thin_pools import judge_metadata
 

@@ -6,16 +6,16 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ..model.backports import HANDS_OVER_MTU, INHERITS_MTU, SPARES_TARGETS_OF_8
-from ..model.grouped import group_by_key
-from ..model.guest_config import Nic
-from ..model.move import MoveFacts
-from ..model.network import DEFAULT_MTU, effective_mtu
-from ..model.node_facts import NodeFacts
-from ..model.propstring import natural_sort_key
-from ..model.quantity import format_short_list, join_with_and
-from ..model.release import GUEST_IDENTITY, format_version, parse_version
-from ..model.version import Machine, is_older_version, version_sort_key
+from ..common.grouped import group_by_key
+from ..common.propstring import natural_sort_key
+from ..common.quantity import format_short_list, join_with_and
+from ..model.cluster.node_facts import NodeFacts
+from ..model.guests.guest_config import Nic
+from ..model.moves.move import MoveFacts
+from ..model.network.interfaces import DEFAULT_MTU, effective_mtu
+from ..model.software.backports import HANDS_OVER_MTU, INHERITS_MTU, SPARES_TARGETS_OF_8
+from ..model.software.release import GUEST_IDENTITY, format_version, parse_version
+from ..model.software.version import Machine, is_older_version, version_sort_key
 from .finding import Finding, Kind, Severity
 from .scope import Scope
 

@@ -8,14 +8,14 @@ import itertools
 import re
 from collections.abc import Iterator
 
-from ..model.backports import CERTIFICATES_2023K, CERTIFICATES_2023W, Threshold
-from ..model.disk import CT_KEYS, VM_KEYS, Disk, DiskKind
-from ..model.propstring import parse_bool, parse_list, parse_properties
-from ..model.quantity import format_short_list
-from ..model.release import GUEST_IDENTITY, parse_version
-from ..model.remote import ClusterFacts, Departure
-from ..model.storage import DISK_CONTENT, Storage, accepted_disk_content, may_be_same_volume
-from ..model.volume_transfer import VolumeTransfer
+from ..common.propstring import parse_bool, parse_list, parse_properties
+from ..common.quantity import format_short_list
+from ..model.moves.remote import ClusterFacts, Departure
+from ..model.moves.volume_transfer import VolumeTransfer
+from ..model.software.backports import CERTIFICATES_2023K, CERTIFICATES_2023W, Threshold
+from ..model.software.release import GUEST_IDENTITY, parse_version
+from ..model.storage.disk import CT_KEYS, VM_KEYS, Disk, DiskKind
+from ..model.storage.storages import DISK_CONTENT, Storage, accepted_disk_content, may_be_same_volume
 from . import blocking, formats, media, network, releases, storage
 from .finding import Finding, Kind, Severity
 from .remote_access import MAPPING_KINDS, PRIVILEGE, ROOT_ONLY, check_remote_privileges, check_root_only_settings

@@ -6,13 +6,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ..model.backports import CPU_MODEL_PRIVILEGE
-from ..model.disk import DiskKind
-from ..model.network import parse_ranges
-from ..model.propstring import parse_list, parse_properties
-from ..model.quantity import format_short_list
-from ..model.release import GUEST_IDENTITY, parse_version
-from ..model.remote import ClusterFacts, Departure
+from ..common.propstring import parse_list, parse_properties
+from ..common.quantity import format_short_list
+from ..model.moves.remote import ClusterFacts, Departure
+from ..model.network.interfaces import parse_ranges
+from ..model.software.backports import CPU_MODEL_PRIVILEGE
+from ..model.software.release import GUEST_IDENTITY, parse_version
+from ..model.storage.disk import DiskKind
 from .finding import Finding, Kind, Severity
 
 ROOT_ONLY = Kind("remote-root-only", Severity.BLOCK, "remove this for the move, and set it again on the target as root")

@@ -7,8 +7,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 
-from ..model.cluster import Guest
-from ..model.quantity import join_with_and
+from ..common.quantity import join_with_and
+from ..model.cluster.resources import Guest
 from .finding import Finding, block
 
 

@@ -7,18 +7,18 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from ..model.cluster import Guest
-from ..model.disk import Disk, DiskKind
-from ..model.move import MoveFacts
-from ..model.propstring import natural_sort_key
-from ..model.recovery import holding_recovery_node, recover_node_command
-from ..model.replica import Replica, judge_replica
-from ..model.replica_failure import repair_command
-from ..model.replication import ReplicationJob
-from ..model.schedule import longest_gap
+from ..common.propstring import natural_sort_key
+from ..model.cluster.resources import Guest
+from ..model.cluster.thresholds import Thresholds
+from ..model.moves.move import MoveFacts
+from ..model.records.recovery import holding_recovery_node, recover_node_command
+from ..model.replication.jobs import ReplicationJob
+from ..model.replication.replica_failure import repair_command
+from ..model.replication.schedule import longest_gap
 from ..model.state import ClusterState
-from ..model.storage_types import ZFS
-from ..model.thresholds import Thresholds
+from ..model.storage.disk import Disk, DiskKind
+from ..model.storage.storage_types import ZFS
+from ..model.verdicts.replica import Replica, judge_replica
 from .finding import Finding, Kind, Severity
 
 MISSING = Kind("replica-missing", Severity.BLOCK)

@@ -8,19 +8,19 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from ..model.cluster import Guest
-from ..model.disk import Disk, DiskKind, is_foreign, owner_of
-from ..model.grouped import group_by_key
-from ..model.ha_config import allowed_nodes
-from ..model.quantity import format_short_list, format_size, join_with_and, singular_or_plural
-from ..model.replica import Evidence, Replica, dataset_of, judge_replica, replicated_disks
-from ..model.replica_failure import repair_command
-from ..model.replication import ReplicationJob
+from ..common.grouped import group_by_key
+from ..common.quantity import format_short_list, format_size, join_with_and, singular_or_plural
+from ..model.cluster.resources import Guest
+from ..model.ha.ha_config import allowed_nodes
+from ..model.moves.volume_transfer import Route, volume_transfers
+from ..model.replication.jobs import ReplicationJob
+from ..model.replication.replica_failure import repair_command
 from ..model.state import ClusterState
-from ..model.storage import storage_aliases
-from ..model.volume_transfer import Route, volume_transfers
-from ..model.zfs_facts import ZfsFacts
-from ..model.zfs_space import SpaceNeed
+from ..model.storage.disk import Disk, DiskKind, is_foreign, owner_of
+from ..model.storage.storages import storage_aliases
+from ..model.verdicts.replica import Evidence, Replica, dataset_of, judge_replica, replicated_disks
+from ..model.zfs.zfs_facts import ZfsFacts
+from ..model.zfs.zfs_space import SpaceNeed
 from .encryption import check_replica_encrypted_send, check_replica_encryption
 from .finding import Finding, Kind, Severity, finding
 from .receiving_pool import check_pool_for_new_replica

@@ -7,13 +7,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 
-from ..model.cluster import Guest, Node
-from ..model.node_facts import NodeFacts
-from ..model.old_code import OldCode
-from ..model.placement import Placement
+from ..model.cluster.node_facts import NodeFacts
+from ..model.cluster.resources import Guest, Node
+from ..model.cluster.thresholds import Thresholds
+from ..model.guests.placement import Placement
+from ..model.software.old_code import OldCode
 from ..model.state import ClusterState
-from ..model.thresholds import Thresholds
-from ..model.zfs_facts import ZfsFacts
+from ..model.zfs.zfs_facts import ZfsFacts
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,10 +7,10 @@ from __future__ import annotations
 import shlex
 from collections.abc import Iterator
 
-from ..model.move import MoveFacts
-from ..model.quantity import format_size
+from ..common.quantity import format_size
+from ..model.moves.move import MoveFacts
 from ..model.state import ClusterState
-from ..model.storage import Storage, StorageStatus
+from ..model.storage.storages import Storage, StorageStatus
 from .finding import Finding, Kind, Severity
 from .scope import Scope
 

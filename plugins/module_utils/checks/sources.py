@@ -6,9 +6,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ..model.cluster import Guest
-from ..model.disk import Disk
-from ..model.unused import VolumeUse, VolumeVerdict
+from ..model.cluster.resources import Guest
+from ..model.storage.disk import Disk
+from ..model.verdicts.unused import VolumeUse, VolumeVerdict
 from .finding import Finding, Kind, Severity
 
 IN_USE = Kind("disk-in-use", Severity.BLOCK, "keep the source (delete: false), or let the other user give it up first")

@@ -8,14 +8,14 @@ import shlex
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 
-from ..model.cluster import Guest
-from ..model.grouped import group_by_key
-from ..model.move import MoveFacts
-from ..model.quantity import format_count, format_size
-from ..model.replica import dataset_of
-from ..model.storage_types import ZFS
-from ..model.volume_transfer import Route, VolumeTransfer, volume_transfers
-from ..model.zfs_space import MOST_PER_BYTE, Shortage, SpaceNeed, snapshot_space
+from ..common.grouped import group_by_key
+from ..common.quantity import format_count, format_size
+from ..model.cluster.resources import Guest
+from ..model.moves.move import MoveFacts
+from ..model.moves.volume_transfer import Route, VolumeTransfer, volume_transfers
+from ..model.storage.storage_types import ZFS
+from ..model.verdicts.replica import dataset_of
+from ..model.zfs.zfs_space import MOST_PER_BYTE, Shortage, SpaceNeed, snapshot_space
 from . import receiving_pool
 from .finding import Finding, Kind, Severity
 from .receiving_pool import ReceivingPool, judge_pool, usable_bytes

@@ -8,10 +8,10 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from ..model.disk import DiskKind
-from ..model.move import Mode, MoveFacts
-from ..model.storage import DISK_CONTENT, Storage, accepted_disk_content, storage_aliases
-from ..model.volume_transfer import VolumeTransfer
+from ..model.moves.move import Mode, MoveFacts
+from ..model.moves.volume_transfer import VolumeTransfer
+from ..model.storage.disk import DiskKind
+from ..model.storage.storages import DISK_CONTENT, Storage, accepted_disk_content, storage_aliases
 from .finding import Finding, Kind, Severity
 from .scope import Scope
 from .storage_ids import other_id_on

@@ -6,11 +6,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ..model.grouped import group_by_key
-from ..model.quantity import format_short_list, join_with_and
+from ..common.grouped import group_by_key
+from ..common.quantity import format_short_list, join_with_and
 from ..model.state import ClusterState
-from ..model.storage import Storage
-from ..model.storage_types import ZFS
+from ..model.storage.storage_types import ZFS
+from ..model.storage.storages import Storage
 from .finding import Finding, Kind, Severity
 from .scope import Scope
 

@@ -10,13 +10,13 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from ..model.access import RoleGrant
-from ..model.backup import BackupJob
-from ..model.cluster import Guest
-from ..model.disk_move import StoredVolume
-from ..model.guest_config import GuestConfig
-from ..model.propstring import natural_item_key
-from ..model.quantity import format_count, format_short_list
+from ..common.propstring import natural_item_key
+from ..common.quantity import format_count, format_short_list
+from ..model.cluster.access import RoleGrant
+from ..model.cluster.resources import Guest
+from ..model.guests.backup import BackupJob
+from ..model.guests.guest_config import GuestConfig
+from ..model.moves.disk_move import StoredVolume
 from .finding import Finding, block, warn
 from .replica_loss import ReplicaLoss, check_last_copy
 

@@ -6,11 +6,11 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 
-from ..model.cluster import Guest
-from ..model.move import MoveFacts
-from ..model.quantity import format_short_list, singular_or_plural
+from ..common.quantity import format_short_list, singular_or_plural
+from ..model.cluster.resources import Guest
+from ..model.moves.move import MoveFacts
 from ..model.state import ClusterState
-from ..model.storage_servers import storages_served_by_guest, storages_served_by_node, users_of
+from ..model.verdicts.storage_servers import storages_served_by_guest, storages_served_by_node, users_of
 from .finding import Finding, Kind, Severity
 
 SERVER = Kind(

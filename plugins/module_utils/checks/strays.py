@@ -6,12 +6,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ..model.disk import owner_of
-from ..model.quantity import format_short_list
-from ..model.storage import SeenVolume
-from ..model.storage_types import ZFS
-from ..model.strays import judge_disks
-from ..model.unused import Listings, VolumeUse, VolumeUsers, VolumeVerdict
+from ..common.quantity import format_short_list
+from ..model.storage.disk import owner_of
+from ..model.storage.storage_types import ZFS
+from ..model.storage.storages import SeenVolume
+from ..model.verdicts.strays import judge_disks
+from ..model.verdicts.unused import Listings, VolumeUse, VolumeUsers, VolumeVerdict
 from .finding import Finding, Kind, Severity
 from .scope import Scope
 

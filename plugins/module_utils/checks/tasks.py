@@ -7,10 +7,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
-from ..model.cluster import Guest
-from ..model.guest_config import GuestConfig
-from ..model.move import MoveFacts
-from ..model.running import RunningTask
+from ..model.cluster.resources import Guest
+from ..model.cluster.running import RunningTask
+from ..model.guests.guest_config import GuestConfig
+from ..model.moves.move import MoveFacts
 from ..model.state import ClusterState
 from .finding import Finding, Kind, Severity
 from .scope import Scope

@@ -7,7 +7,7 @@ from __future__ import annotations
 import shlex
 from collections.abc import Iterator
 
-from ..model.storage import ThinMetadata
+from ..model.storage.storages import ThinMetadata
 from .finding import Finding, Kind, Severity
 from .scope import Scope
 

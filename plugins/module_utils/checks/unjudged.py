@@ -6,9 +6,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ..model.grouped import group_by_key
-from ..model.quantity import join_with_and
-from ..model.unknown import Unknown
+from ..common.grouped import group_by_key
+from ..common.quantity import join_with_and
+from ..model.cluster.unknown import Unknown
 from .finding import Finding, Kind, Severity
 from .scope import Scope
 

@@ -7,11 +7,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import combinations
 
-from ..model.disk import DiskKind, is_foreign, owner_of
-from ..model.move import MoveFacts
+from ..model.moves.move import MoveFacts
 from ..model.state import ClusterState
-from ..model.storage import SeenVolume, may_be_same_volume
-from ..model.unused import VolumeUse, VolumeUsers, may_use_volumes_of_others
+from ..model.storage.disk import DiskKind, is_foreign, owner_of
+from ..model.storage.storages import SeenVolume, may_be_same_volume
+from ..model.verdicts.unused import VolumeUse, VolumeUsers, may_use_volumes_of_others
 from .finding import Finding, Kind, Severity
 
 FOREIGN = Kind(

@@ -6,8 +6,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ..model.quantity import format_count
-from ..model.record import WorkRecord, format_utc
+from ..common.quantity import format_count
+from ..model.records.record import WorkRecord, format_utc
 from .finding import Finding, Kind, Severity
 from .scope import Scope
 

@@ -10,11 +10,11 @@ from __future__ import annotations
 import shlex
 from collections.abc import Iterator, Mapping
 
-from ..model.cluster import Guest
-from ..model.grouped import group_by_key
-from ..model.quantity import format_count, format_short_list, format_size
-from ..model.zfs_facts import ForeignSnapshot, ZfsFacts
-from ..model.zfs_owner import Owner
+from ..common.grouped import group_by_key
+from ..common.quantity import format_count, format_short_list, format_size
+from ..model.cluster.resources import Guest
+from ..model.zfs.zfs_facts import ForeignSnapshot, ZfsFacts
+from ..model.zfs.zfs_owner import Owner
 from .finding import Finding, Kind, Severity
 from .scope import Scope
 

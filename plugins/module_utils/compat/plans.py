@@ -6,7 +6,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from ..model.cluster import Guest
+from ..model.cluster.resources import Guest
 from ..planning.placement.plan import Plan
 
 

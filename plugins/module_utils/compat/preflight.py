@@ -7,8 +7,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from ..model.quantity import join_with_and, singular_or_plural
-from ..model.spelling import suggest_name
+from ..common.quantity import join_with_and, singular_or_plural
+from ..common.spelling import suggest_name
 
 _TAKES = {"move": ("guest", "target", "mode"), "drain": ("node", "targets"), "cluster": ()}
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ..model.record import RecordedGuest, WorkRecord
+from ..model.records.record import RecordedGuest, WorkRecord
 from ..planning.upgrade.progress import UpgradeChoices, UpgradeProgress, from_record
 
 ANY_PROOF = "proof"

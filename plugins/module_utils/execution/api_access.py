@@ -14,11 +14,11 @@ from typing import Any
 from ..api.errors import Conflict, Invalid, MaybeSent, MobilityError, Unsupported
 from ..api.read import cluster_time
 from ..api.session import Session
-from ..model.access import Access, Token, parse_access
-from ..model.privileges import FEATURES, REPLICATE
-from ..model.propstring import natural_sort_key
-from ..model.quantity import and_more, format_short_list, join_with_and
-from ..model.release import USERS, Version, format_version
+from ..common.propstring import natural_sort_key
+from ..common.quantity import and_more, format_short_list, join_with_and
+from ..model.cluster.access import Access, Token, parse_access
+from ..model.cluster.privileges import FEATURES, REPLICATE
+from ..model.software.release import USERS, Version, format_version
 from ..planning.access import (
     AccessScope,
     AccessStep,

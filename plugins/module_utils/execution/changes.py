@@ -8,7 +8,7 @@ from collections.abc import Sequence
 
 from ..api.errors import Blocked
 from ..checks.finding import Finding, Severity
-from ..model.quantity import and_more
+from ..common.quantity import and_more
 from ..planning.placement.options import Options
 
 

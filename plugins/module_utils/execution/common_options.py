@@ -9,10 +9,10 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Any, TypeVar
 
 from ..checks.condition import LIVE_MOVES_KILL
-from ..model.errors import Invalid
-from ..model.spelling import suggest_name
-from ..model.unknown import Unknown
-from ..model.zfs_facts import parse_zfs_facts
+from ..common.errors import Invalid
+from ..common.spelling import suggest_name
+from ..model.cluster.unknown import Unknown
+from ..model.zfs.zfs_facts import parse_zfs_facts
 from ..planning.placement.capacity import OVERCOMMITS
 from ..planning.placement.options import Options, storage_map, thresholds
 from ..planning.placement.versions import OLDER_RELEASE

@@ -10,8 +10,8 @@ from functools import cache
 from pathlib import Path
 
 from ..checks.node_dependencies import CONTROLLER, stops_controller_finding
-from ..model.guest_config import Nic
-from ..model.ignoring import ignoring
+from ..common.ignoring import ignoring
+from ..model.guests.guest_config import Nic
 from ..planning.placement.plan import Fate, Plan
 
 

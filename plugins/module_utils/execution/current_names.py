@@ -9,8 +9,8 @@ from typing import Any
 
 from ..api.errors import ApiError
 from ..api.session import Session
+from ..common.ignoring import ignoring
 from ..inputs.guests import matching_names
-from ..model.ignoring import ignoring
 
 Row = Mapping[str, Any]
 _KINDS = ("qemu", "lxc")

@@ -11,10 +11,10 @@ from typing import Any
 
 from ..api.errors import HOW_TO_GRANT, ApiError
 from ..api.session import Session
-from ..model.ignoring import ignoring
-from ..model.privileges import FEATURES, GROUPS, Lack, Need, base_path, needs_of
-from ..model.quantity import join_with_and
-from ..model.unknown import GIVE_PRIVILEGES
+from ..common.ignoring import ignoring
+from ..common.quantity import join_with_and
+from ..model.cluster.privileges import FEATURES, GROUPS, Lack, Need, base_path, needs_of
+from ..model.cluster.unknown import GIVE_PRIVILEGES
 from ..planning.access import AccessScope
 from .locate import read_resources
 from .rights import Rights, read_rights

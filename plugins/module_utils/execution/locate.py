@@ -8,11 +8,11 @@ import re
 
 from ..api.errors import ApiError, Invalid, NodeUnreachable, NotFound
 from ..api.session import Session
+from ..common.ignoring import ignoring, log_ignored
+from ..common.quantity import format_short_list
+from ..common.spelling import match_ignoring_case, suggest_name, unknown_node_message
 from ..inputs.guests import single_guests
-from ..model.cluster import Guest, Node, Resources, describe_unnamed_guests, parse_resources
-from ..model.ignoring import ignoring, log_ignored
-from ..model.quantity import format_short_list
-from ..model.spelling import match_ignoring_case, suggest_name, unknown_node_message
+from ..model.cluster.resources import Guest, Node, Resources, describe_unnamed_guests, parse_resources
 from .current_names import with_current_names
 
 _NAMES = {

@@ -9,10 +9,10 @@ from typing import Any
 
 from ..api.errors import ApiError
 from ..api.session import Session
-from ..model.cluster import Guest
-from ..model.ha import MOVING
-from ..model.ignoring import log_ignored
-from ..model.record import WorkRecord
+from ..common.ignoring import log_ignored
+from ..model.cluster.resources import Guest
+from ..model.ha.manager import MOVING
+from ..model.records.record import WorkRecord
 from ..planning.guest_actions import Owed, guest_rows, owed_actions
 
 

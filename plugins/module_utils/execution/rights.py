@@ -10,8 +10,8 @@ from typing import Any
 
 from ..api.errors import HOW_TO_GRANT, MobilityError, NotFound, PermissionDenied
 from ..api.session import Session
-from ..model.privileges import GUESTS, Lack, Need, needs_of
-from ..model.quantity import format_short_list
+from ..common.quantity import format_short_list
+from ..model.cluster.privileges import GUESTS, Lack, Need, needs_of
 
 ALSO = {
     "Datastore.Audit": ("Datastore.AllocateSpace",),

@@ -10,9 +10,9 @@ from dataclasses import dataclass
 from typing import Any
 
 from ..api.errors import Invalid
+from ..common.spelling import match_ignoring_case
 from ..inputs.guests import GuestIndex, matching_names, parse_guests, selector_values_of
-from ..model.cluster import Guest
-from ..model.spelling import match_ignoring_case
+from ..model.cluster.resources import Guest
 
 
 @dataclass(frozen=True, slots=True)

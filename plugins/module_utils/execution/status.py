@@ -23,18 +23,17 @@ from ..checks.finding import Finding
 from ..checks.left_behind import report_left_behind
 from ..checks.placement import away_from_home_finding
 from ..checks.protection import report_unprotected
+from ..common.codec import serialize
+from ..common.ignoring import ignoring
+from ..common.quantity import format_duration, format_short_list
 from ..compat.upgrade import safeguards_of
 from ..inputs.placement import build_placement
-from ..model import pending_undo
-from ..model.cluster import Guest, Resources
-from ..model.codec import serialize
-from ..model.ignoring import ignoring
-from ..model.left_behind import DATASET, FAILBACK, LIST_DATASETS, kept_datasets, recorded_leftovers
-from ..model.notes import NoteKind, note_kind
-from ..model.placement import WantedRule
-from ..model.privileges import RECORDS
-from ..model.quantity import format_duration, format_short_list
-from ..model.record import (
+from ..model.cluster.privileges import RECORDS
+from ..model.cluster.resources import Guest, Resources
+from ..model.guests.placement import WantedRule
+from ..model.records.left_behind import DATASET, FAILBACK, LIST_DATASETS, kept_datasets, recorded_leftovers
+from ..model.records.notes import NoteKind, note_kind
+from ..model.records.record import (
     DETACHED,
     EMPTIED,
     FORMAT,
@@ -48,8 +47,9 @@ from ..model.record import (
     printable_line,
     summarize_unfinished_work,
 )
-from ..model.recovery import AWAITED, FROM_HA, RecoveryPhase, local_disks
+from ..model.records.recovery import AWAITED, FROM_HA, RecoveryPhase, local_disks
 from ..model.state import ClusterState
+from ..model.verdicts import pending_undo
 from ..work.record import Records
 from ..work.report import label_of
 from .drain.hooks import owed_lines

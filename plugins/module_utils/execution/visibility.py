@@ -14,9 +14,9 @@ from typing import Any
 from ..api.errors import HOW_TO_GRANT, Invalid, PermissionDenied
 from ..api.session import Session
 from ..checks.storage_loss import StorageUsers
+from ..common.ignoring import ignoring
 from ..inputs.guests import SELECTING, parse_guests
-from ..model.access import parse_access
-from ..model.ignoring import ignoring
+from ..model.cluster.access import parse_access
 from .rights import Rights, hidden_guests_path, read_rights
 
 _WITH_SELECTORS = ("wanted", "base", "rules", "placement", "replication_rules", "pve_placement")

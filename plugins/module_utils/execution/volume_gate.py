@@ -16,13 +16,13 @@ from dataclasses import replace
 from ..api import read
 from ..api.errors import Blocked
 from ..api.session import Session
-from ..model.cluster import Guest
-from ..model.disk import DiskKind, owner_of
-from ..model.guest_config import GuestConfig
+from ..model.cluster.resources import Guest
+from ..model.guests.guest_config import GuestConfig
 from ..model.state import ClusterState
-from ..model.storage import SeenVolume
-from ..model.storage_types import ZFS
-from ..model.unused import VolumeUse, VolumeUsers, VolumeVerdict, may_use_volumes_of_others
+from ..model.storage.disk import DiskKind, owner_of
+from ..model.storage.storage_types import ZFS
+from ..model.storage.storages import SeenVolume
+from ..model.verdicts.unused import VolumeUse, VolumeUsers, VolumeVerdict, may_use_volumes_of_others
 from .snapshot.collect import SnapshotParts, collect_snapshot
 
 FRESH_S = 30.0

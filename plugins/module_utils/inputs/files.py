@@ -15,8 +15,8 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any, TypeVar
 
-from ..model.errors import Invalid
-from ..model.quantity import format_size
+from ..common.errors import Invalid
+from ..common.quantity import format_size
 from .limits import MAX_JSON_BYTES, MAX_JSON_VALUES, MAX_NESTING
 
 Document = TypeVar("Document")

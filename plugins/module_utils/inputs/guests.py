@@ -10,10 +10,10 @@ from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import Any
 
-from ..model.cluster import Guest
-from ..model.errors import Invalid
-from ..model.grouped import group_by_key
-from ..model.spelling import match_ignoring_case, suggest_name
+from ..common.errors import Invalid
+from ..common.grouped import group_by_key
+from ..common.spelling import match_ignoring_case, suggest_name
+from ..model.cluster.resources import Guest
 
 KEYS = ("vmids", "names", "tags", "pools", "nodes", "listed")
 """The keys of a selector. ``listed`` holds the IDs, ranges and names that were typed without a key."""

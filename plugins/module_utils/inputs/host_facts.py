@@ -7,9 +7,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ..model.codec import Malformed, deserialize
-from ..model.errors import Invalid
-from ..model.old_code import OldCode
+from ..common.codec import Malformed, deserialize
+from ..common.errors import Invalid
+from ..model.software.old_code import OldCode
 
 Results = Iterable[Mapping[str, Any]]
 

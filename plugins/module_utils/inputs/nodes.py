@@ -7,7 +7,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Any
 
-from ..model.spelling import match_ignoring_case
+from ..common.spelling import match_ignoring_case
 
 _NODE_OPTIONS = frozenset({"node", "nodes", "target", "to", "replicas", "order", "last"})
 _NESTED = ("policy", "rules")

@@ -9,14 +9,14 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from ..model.cluster import Guest
-from ..model.errors import Invalid
-from ..model.grouped import group_by_key
-from ..model.identity import Identity, Occupants
-from ..model.known_guests import NOBODY, GoneGuest, Roster, identities_text, parse_identities, parse_known_guests
-from ..model.placement import APART, HOME, TOGETHER, Placement, PlacementRule, WantedRule
-from ..model.quantity import format_count, format_short_list
-from ..model.spelling import match_ignoring_case, suggest_name
+from ..common.errors import Invalid
+from ..common.grouped import group_by_key
+from ..common.quantity import format_count, format_short_list
+from ..common.spelling import match_ignoring_case, suggest_name
+from ..model.cluster.resources import Guest
+from ..model.guests.identity import Identity, Occupants
+from ..model.guests.known_guests import NOBODY, GoneGuest, Roster, identities_text, parse_identities, parse_known_guests
+from ..model.guests.placement import APART, HOME, TOGETHER, Placement, PlacementRule, WantedRule
 from .guests import GuestIndex, parse_guests
 from .values import yes_or_no
 

@@ -8,7 +8,7 @@ import re
 from collections.abc import Callable, Collection, Mapping
 from typing import Any
 
-from ..model.spelling import match_ignoring_case
+from ..common.spelling import match_ignoring_case
 
 
 def typed_storages(options: Mapping[str, Any]) -> list[str]:

@@ -13,8 +13,8 @@ from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from ..model.errors import Invalid
-from ..model.quantity import format_short_list, join_with_and
+from ..common.errors import Invalid
+from ..common.quantity import format_short_list, join_with_and
 from .files import absolute_path, decode_text, read_bytes
 from .limits import MAX_COLUMNS, MAX_ROWS, MAX_TABLE_BYTES
 from .workbook import SHEET_LINES, Lines, read_sheets

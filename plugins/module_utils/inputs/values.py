@@ -7,8 +7,8 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Any
 
-from ..model.errors import Invalid
-from ..model.spelling import suggest_name
+from ..common.errors import Invalid
+from ..common.spelling import suggest_name
 
 _TRUTH = {"true": True, "yes": True, "on": True, "1": True, "false": False, "no": False, "off": False, "0": False}
 

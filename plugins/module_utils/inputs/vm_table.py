@@ -10,10 +10,10 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
 
-from ..model.errors import Invalid
-from ..model.foreign_vm import ANY_ESXI
-from ..model.quantity import format_short_list, parse_seconds
-from ..model.spelling import likely_intended_names
+from ..common.errors import Invalid
+from ..common.quantity import format_short_list, parse_seconds
+from ..common.spelling import likely_intended_names
+from ..model.guests.foreign_vm import ANY_ESXI
 from .cells import parse_choice_cell, parse_int_cell, parse_list_cell, parse_mib_cell, parse_yes_no_cell
 from .tables import FORMULA_ERROR, UserTable, clean_cell, column_key, read_table
 

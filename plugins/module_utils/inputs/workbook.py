@@ -14,8 +14,8 @@ from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 from typing import IO, Any
 
-from ..model.errors import Invalid
-from ..model.quantity import format_size
+from ..common.errors import Invalid
+from ..common.quantity import format_size
 from .limits import MAX_COLUMNS, MAX_ROWS, MAX_WORKBOOK_BYTES, MAX_WORKBOOK_ELEMENTS
 
 Lines = Iterator[tuple[int, list[str]]]

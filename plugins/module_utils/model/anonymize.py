@@ -13,8 +13,8 @@ import hashlib
 import ipaddress
 import re
 
-from .codec import deserialize, serialize
-from .propstring import natural_sort_key
+from ..common.codec import deserialize, serialize
+from ..common.propstring import natural_sort_key
 from .state import ClusterState
 
 REMOVED = "(removed)"

@@ -7,8 +7,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from .codec import Malformed, deserialize, serialize
-from .errors import Invalid
+from ..common.codec import Malformed, deserialize, serialize
+from ..common.errors import Invalid
 from .state import PARTS, SCHEMA, ClusterState
 
 ALWAYS = ("schema", "parts", "all_guests", "unknown")

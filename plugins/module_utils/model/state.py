@@ -10,31 +10,31 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any, TypeVar
 
-from .backup import BackupJob
-from .ceph import Ceph
-from .cluster import Guest, Node
-from .codec import UNSAVED
-from .grouped import group_by_key
-from .guest_config import GuestConfig
-from .ha import HaStatus
-from .ha_config import HaResource, HaRule
-from .history import ObservedMove
-from .left_behind import LeftBehind
-from .mapping import ResourceMapping
-from .move_failure import FailedMove
-from .names import ClusterName, Comment, NodeName, StorageName
-from .network import VNet, Zone
-from .node_facts import NodeFacts
-from .offsite import OffsitePlace
-from .options import ClusterOptions
-from .record import WorkSummary
-from .release import GUEST_IDENTITY, parse_version
-from .replica_evidence import ReplicaEvidence
-from .replication import ReplicationJob
-from .running import RunningTask, RunningVm
-from .storage import SeenVolume, Storage, StorageStatus
-from .unknown import Unknown
-from .votes import Votes
+from ..common.codec import UNSAVED
+from ..common.grouped import group_by_key
+from ..common.names import ClusterName, Comment, NodeName, StorageName
+from .cluster.ceph import Ceph
+from .cluster.history import ObservedMove
+from .cluster.mapping import ResourceMapping
+from .cluster.move_failure import FailedMove
+from .cluster.node_facts import NodeFacts
+from .cluster.options import ClusterOptions
+from .cluster.resources import Guest, Node
+from .cluster.running import RunningTask, RunningVm
+from .cluster.unknown import Unknown
+from .cluster.votes import Votes
+from .guests.backup import BackupJob
+from .guests.guest_config import GuestConfig
+from .ha.ha_config import HaResource, HaRule
+from .ha.manager import HaStatus
+from .network.interfaces import VNet, Zone
+from .records.left_behind import LeftBehind
+from .records.offsite import OffsitePlace
+from .records.record import WorkSummary
+from .replication.jobs import ReplicationJob
+from .replication.replica_evidence import ReplicaEvidence
+from .software.release import GUEST_IDENTITY, parse_version
+from .storage.storages import SeenVolume, Storage, StorageStatus
 
 SCHEMA = 5
 """The version of a snapshot's shape. It grows when a reader of the old shape would misunderstand the new one.

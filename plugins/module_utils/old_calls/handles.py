@@ -12,7 +12,7 @@ from ..execution.move.attach import attach
 from ..execution.move.follow import MoveFollower
 from ..execution.move.handle import MoveHandle
 from ..execution.move.migrate import follow_to_end
-from ..model.final_state import GuestStart
+from ..model.verdicts.final_state import GuestStart
 from ..surface import Call
 
 

@@ -13,8 +13,8 @@ from dataclasses import dataclass, field
 from datetime import datetime, timezone
 from typing import Any
 
-from ..model.access import Access, RoleGrant, Token
-from ..model.privileges import FEATURES, GROUPS, RECORDS, Lack, Need, base_path, needs_of
+from ..model.cluster.access import Access, RoleGrant, Token
+from ..model.cluster.privileges import FEATURES, GROUPS, RECORDS, Lack, Need, base_path, needs_of
 
 ROLES = {
     "/": "cluster",

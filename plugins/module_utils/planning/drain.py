@@ -12,11 +12,11 @@ from ..checks.capacity import MEMORY
 from ..checks.finding import Finding, Severity
 from ..checks.nodes import UNREPORTED
 from ..checks.pinned import PINNED, UNPROVEN, no_target_finding, pinned_finding
-from ..model.cluster import Guest
-from ..model.condition import Condition
-from ..model.ha import MAY_START
-from ..model.move import MoveFacts
-from ..model.recovery import dead_node_remedy
+from ..model.cluster.condition import Condition
+from ..model.cluster.resources import Guest
+from ..model.ha.manager import MAY_START
+from ..model.moves.move import MoveFacts
+from ..model.records.recovery import dead_node_remedy
 from ..model.state import ClusterState
 from .placement.affinity import Affinity, is_running
 from .placement.bounds import cheapest_moves, seconds_at_least

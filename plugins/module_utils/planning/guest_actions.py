@@ -7,8 +7,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping
 from typing import Any
 
-from ..model.cluster import Guest
-from ..model.grouped import group_by_key
+from ..common.grouped import group_by_key
+from ..model.cluster.resources import Guest
 from .placement.plan import Fate, Plan
 
 ACTIONS = ("stay", "offline", "live", "restart", "shutdown")

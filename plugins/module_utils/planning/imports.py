@@ -9,12 +9,12 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from ..model.boot import FIRMWARE_READS, SYSTEM_READS
-from ..model.disk_move import MIB, StoragePlace
-from ..model.errors import Invalid
-from ..model.foreign_vm import ForeignCard, ForeignVm, NewCard, NewDisk, NewVm
-from ..model.propstring import parse_int
-from ..model.quantity import format_count, format_size
+from ..common.errors import Invalid
+from ..common.propstring import parse_int
+from ..common.quantity import format_count, format_size
+from ..model.guests.boot import FIRMWARE_READS, SYSTEM_READS
+from ..model.guests.foreign_vm import ForeignCard, ForeignVm, NewCard, NewDisk, NewVm
+from ..model.moves.disk_move import MIB, StoragePlace
 
 _FIRMWARE = {"bios": "seabios", "uefi": "ovmf"}
 _MODELS = frozenset({"e1000", "e1000e", "vmxnet3"})

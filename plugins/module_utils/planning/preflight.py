@@ -9,9 +9,9 @@ from dataclasses import dataclass, field, replace
 
 from ..checks.finding import Finding, Severity
 from ..checks.pinned import pinned_finding
-from ..model.cluster import Guest
-from ..model.propstring import natural_sort_key
-from ..model.quantity import format_count
+from ..common.propstring import natural_sort_key
+from ..common.quantity import format_count
+from ..model.cluster.resources import Guest
 from ..model.state import ClusterState
 from .drain import judge_drain
 from .failover.node_failure import NodeFailure, NodeFailures

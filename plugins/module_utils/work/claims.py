@@ -20,7 +20,7 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
 from ..api.clock import Clock
-from ..model.ignoring import ignoring, log_ignored
+from ..common.ignoring import ignoring, log_ignored
 from .engine import WaitNotice
 from .stores import state_folder
 

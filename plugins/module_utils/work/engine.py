@@ -14,7 +14,7 @@ from typing import Generic, Protocol, TypeVar
 
 from ..api.clock import Clock
 from ..api.errors import MobilityError, TransientError
-from ..model.quantity import format_duration
+from ..common.quantity import format_duration
 from .report import SILENT, Report, Row
 
 OUTAGE = 300.0

@@ -15,8 +15,8 @@ from functools import cache
 from pathlib import Path
 
 from ..api.errors import Conflict
-from ..model.ignoring import log_ignored
-from ..model.record import OwnerProcess, RecordOwner, printable_line
+from ..common.ignoring import log_ignored
+from ..model.records.record import OwnerProcess, RecordOwner, printable_line
 
 ENDED_RUNS: set[str] = set()
 """Runs of this process that are over. The items of a loop share a process, and one may fail to release its lease."""

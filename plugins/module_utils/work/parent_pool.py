@@ -12,7 +12,7 @@ from __future__ import annotations
 import random
 from collections.abc import Mapping
 
-from ..model.record import (
+from ..model.records.record import (
     PARENT_POOL,
     Revision,
     WorkRecord,

@@ -18,9 +18,9 @@ from typing import Any
 from ..api.errors import ApiError, Conflict, Invalid, MobilityError, NodeUnreachable, PermissionDenied, Unsupported
 from ..api.read import cluster_time
 from ..api.session import Session
-from ..model.ignoring import ignoring
-from ..model.quantity import format_duration
-from ..model.record import (
+from ..common.ignoring import ignoring
+from ..common.quantity import format_duration
+from ..model.records.record import (
     FORMAT,
     PARENT_POOL,
     RecordOwner,

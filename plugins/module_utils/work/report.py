@@ -7,7 +7,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ..model.quantity import format_duration
+from ..common.quantity import format_duration
 
 Row = Mapping[str, Any]
 """How far a guest is: ``vmid``, ``name``, ``state``, and what ``plugin_utils/terminal/progress.py`` shows."""

@@ -25,8 +25,8 @@ from ..api.errors import (
     TransientError,
 )
 from ..api.session import Session
-from ..model.ignoring import ignoring, log_ignored
-from ..model.record import PARENT_COMMENT, PARENT_POOL
+from ..common.ignoring import ignoring, log_ignored
+from ..model.records.record import PARENT_COMMENT, PARENT_POOL
 from .user_cfg import ApiHosts, custom_roles, find_pve9_node
 
 

@@ -16,8 +16,8 @@ from typing import Any
 
 from ..api.clock import Clock
 from ..api.trace import Trace, without_secrets
-from ..model.ignoring import ignoring
-from ..model.unknown import REPORTED
+from ..common.ignoring import ignoring
+from ..model.cluster.unknown import REPORTED
 from .stores import state_folder
 
 COLLECTION_VERSION = "1.3.0"

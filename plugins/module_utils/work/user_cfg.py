@@ -16,10 +16,10 @@ from dataclasses import dataclass, field, replace
 
 from ..api.errors import NodeUnreachable
 from ..api.session import Session
-from ..model.ignoring import ignoring, log_ignored
-from ..model.propstring import natural_sort_key, parse_bool
-from ..model.quantity import format_short_list, singular_or_plural
-from ..model.release import parse_version
+from ..common.ignoring import ignoring, log_ignored
+from ..common.propstring import natural_sort_key, parse_bool
+from ..common.quantity import format_short_list, singular_or_plural
+from ..model.software.release import parse_version
 
 MONITOR = "VM.Monitor"
 _ASK_AGAIN_S = 60.0

@@ -11,7 +11,7 @@ from typing import Any
 from xml.etree import ElementTree
 
 from ...module_utils.api.clock import Clock
-from ...module_utils.model.grouped import group_by_key
+from ...module_utils.common.grouped import group_by_key
 from ...module_utils.work.report import label_of
 from . import page
 from .lists import write_lists

@@ -7,7 +7,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ...module_utils.model.quantity import format_count, format_duration, format_size
+from ...module_utils.common.quantity import format_count, format_duration, format_size
 from . import page
 
 Rows = Sequence[Mapping[str, Any]] | None

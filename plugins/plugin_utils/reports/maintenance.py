@@ -13,9 +13,9 @@ from itertools import accumulate
 from typing import Any
 
 from ...module_utils.api.upid import Upid
-from ...module_utils.model.grouped import group_by_key
-from ...module_utils.model.quantity import format_count, format_duration, format_short_list
-from ...module_utils.model.record import format_utc
+from ...module_utils.common.grouped import group_by_key
+from ...module_utils.common.quantity import format_count, format_duration, format_short_list
+from ...module_utils.model.records.record import format_utc
 from ...module_utils.work.report import label_of
 from ..terminal.progress import size
 from . import page

@@ -17,9 +17,9 @@ from ansible import context
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
 
 from ...module_utils.api.clock import Clock
-from ...module_utils.model.errors import Invalid
-from ...module_utils.model.ignoring import ignoring
-from ...module_utils.model.quantity import format_duration
+from ...module_utils.common.errors import Invalid
+from ...module_utils.common.ignoring import ignoring
+from ...module_utils.common.quantity import format_duration
 from ..terminal.progress import size
 from .markdown import markdown
 

@@ -7,8 +7,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from ...module_utils.model.grouped import group_by_key
-from ...module_utils.model.quantity import format_count, format_duration, singular_or_plural
+from ...module_utils.common.grouped import group_by_key
+from ...module_utils.common.quantity import format_count, format_duration, singular_or_plural
 from ...module_utils.model.state import ClusterState
 from ...module_utils.planning.upgrade.renewal import OLD_QEMU
 from ...module_utils.planning.upgrade.window import WindowForecast

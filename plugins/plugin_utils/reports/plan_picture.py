@@ -7,8 +7,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from ...module_utils.model.grouped import group_by_key
-from ...module_utils.model.quantity import format_duration
+from ...module_utils.common.grouped import group_by_key
+from ...module_utils.common.quantity import format_duration
 from ...module_utils.model.state import ClusterState
 
 WIDTH = 100.0

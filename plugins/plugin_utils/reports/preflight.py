@@ -8,8 +8,8 @@ from collections import Counter
 from collections.abc import Mapping
 from typing import Any
 
-from ...module_utils.model.cluster import Node
-from ...module_utils.model.quantity import format_count
+from ...module_utils.common.quantity import format_count
+from ...module_utils.model.cluster.resources import Node
 from ...module_utils.model.state import ClusterState
 from ..terminal import node_failures
 from ..terminal.findings import moving, subject

@@ -8,8 +8,8 @@ from collections.abc import Mapping
 from math import inf
 from typing import Any
 
-from ...module_utils.model.quantity import format_count
-from ...module_utils.model.version import version_sort_key
+from ...module_utils.common.quantity import format_count
+from ...module_utils.model.software.version import version_sort_key
 from ..terminal.plan import versions
 from .maintenance import figures, left_by, of_nodes
 

@@ -7,8 +7,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from ...module_utils.model.quantity import format_count, format_short_list
-from ...module_utils.model.record import printable_line
+from ...module_utils.common.quantity import format_count, format_short_list
+from ...module_utils.model.records.record import printable_line
 from ...module_utils.work.report import label_of
 
 MOST = 50

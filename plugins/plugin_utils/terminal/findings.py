@@ -9,9 +9,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from ...module_utils.checks.pinned import PINNED
-from ...module_utils.model.grouped import group_by_key
-from ...module_utils.model.propstring import natural_sort_key
-from ...module_utils.model.quantity import format_count, format_short_list
+from ...module_utils.common.grouped import group_by_key
+from ...module_utils.common.propstring import natural_sort_key
+from ...module_utils.common.quantity import format_count, format_short_list
 from . import node_failures
 from .columns import table_row, wrapped
 from .plan import about, move_lines

@@ -8,8 +8,8 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from ...module_utils.model.propstring import natural_sort_key
-from ...module_utils.model.quantity import format_count, format_duration, format_short_list
+from ...module_utils.common.propstring import natural_sort_key
+from ...module_utils.common.quantity import format_count, format_duration, format_short_list
 from .columns import fitted, table_row, wrapped
 
 HEADS = ("If it fails", "Its guests start", "Started by hand", "Stay down", "Work lost")

@@ -11,9 +11,9 @@ from typing import Any
 from ...module_utils.checks.finding import Severity
 from ...module_utils.checks.judge import move_kinds
 from ...module_utils.checks.node_dependencies import CONTROLLER
-from ...module_utils.model.grouped import group_by_key
-from ...module_utils.model.propstring import natural_item_key, natural_sort_key
-from ...module_utils.model.quantity import (
+from ...module_utils.common.grouped import group_by_key
+from ...module_utils.common.propstring import natural_item_key, natural_sort_key
+from ...module_utils.common.quantity import (
     format_count,
     format_duration,
     format_short_list,

@@ -19,9 +19,9 @@ from typing import Any
 from ansible.utils.display import Display
 
 from ...module_utils.api.clock import Clock
-from ...module_utils.model.grouped import group_by_key
-from ...module_utils.model.ignoring import log_ignored
-from ...module_utils.model.quantity import and_more, format_short_list, singular_or_plural
+from ...module_utils.common.grouped import group_by_key
+from ...module_utils.common.ignoring import log_ignored
+from ...module_utils.common.quantity import and_more, format_short_list, singular_or_plural
 from ...module_utils.work.report import Report, Row, format_warning, label_of
 from ..run_marks import is_first_time
 from .plan import drain_lines

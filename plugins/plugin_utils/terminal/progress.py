@@ -7,7 +7,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from ...module_utils.model.quantity import format_count, format_duration
+from ...module_utils.common.quantity import format_count, format_duration
 from ...module_utils.work.report import format_downtime, label_of
 
 _UNITS = ("B", "KiB", "MiB", "GiB", "TiB", "PiB")

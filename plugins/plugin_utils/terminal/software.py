@@ -7,9 +7,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from ...module_utils.model.grouped import group_by_key
-from ...module_utils.model.hypervisor import format_versions
-from ...module_utils.model.quantity import format_count, format_short_list
+from ...module_utils.common.grouped import group_by_key
+from ...module_utils.common.quantity import format_count, format_short_list
+from ...module_utils.model.software.hypervisor import format_versions
 
 
 def software_lines(software: Mapping[str, Any] | None) -> Iterator[tuple[str, str | None]]:

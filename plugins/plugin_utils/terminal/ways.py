@@ -7,7 +7,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ...module_utils.model.quantity import format_count, format_duration, singular_or_plural
+from ...module_utils.common.quantity import format_count, format_duration, singular_or_plural
 
 Row = Mapping[str, Any]
 

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from ansible_collections.pve.mobility.plugins.module_utils.checks.finding import Finding
 from ansible_collections.pve.mobility.plugins.module_utils.checks.judge import judge_move, judge_scope
 from ansible_collections.pve.mobility.plugins.module_utils.checks.scope import Scope
-from ansible_collections.pve.mobility.plugins.module_utils.model.move import MoveFacts
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.move import MoveFacts
 from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import PreflightVerdict
 
 

@@ -8,16 +8,18 @@ from dataclasses import replace
 from typing import Any
 
 from ansible_collections.pve.mobility.plugins.module_utils.checks.scope import Scope
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest, Node
-from ansible_collections.pve.mobility.plugins.module_utils.model.guest_config import parse_guest_config
-from ansible_collections.pve.mobility.plugins.module_utils.model.ha import HaStatus, Service
-from ansible_collections.pve.mobility.plugins.module_utils.model.ha_config import HaResource, HaRule
-from ansible_collections.pve.mobility.plugins.module_utils.model.move import MoveFacts, default_move_mode
-from ansible_collections.pve.mobility.plugins.module_utils.model.predicted_precondition import predict_precondition
-from ansible_collections.pve.mobility.plugins.module_utils.model.replication import ReplicationJob
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest, Node
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.guest_config import parse_guest_config
+from ansible_collections.pve.mobility.plugins.module_utils.model.ha.ha_config import HaResource, HaRule
+from ansible_collections.pve.mobility.plugins.module_utils.model.ha.manager import HaStatus, Service
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.move import MoveFacts, default_move_mode
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.predicted_precondition import (
+    predict_precondition,
+)
+from ansible_collections.pve.mobility.plugins.module_utils.model.replication.jobs import ReplicationJob
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import PARTS, ClusterState
-from ansible_collections.pve.mobility.plugins.module_utils.model.storage import Storage, StorageStatus
-from ansible_collections.pve.mobility.plugins.module_utils.model.zfs_space import MIRROR
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.storages import Storage, StorageStatus
+from ansible_collections.pve.mobility.plugins.module_utils.model.zfs.zfs_space import MIRROR
 
 GIB = 2**30
 NOW = 1_795_000_000

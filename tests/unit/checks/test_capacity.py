@@ -8,12 +8,12 @@ from dataclasses import replace
 from typing import Any
 
 from ansible_collections.pve.mobility.plugins.module_utils.checks.finding import Severity
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
-from ansible_collections.pve.mobility.plugins.module_utils.model.guest_config import parse_guest_config
-from ansible_collections.pve.mobility.plugins.module_utils.model.ha_config import HaResource, HaRule
-from ansible_collections.pve.mobility.plugins.module_utils.model.move import MoveFacts
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.thresholds import Thresholds
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.guest_config import parse_guest_config
+from ansible_collections.pve.mobility.plugins.module_utils.model.ha.ha_config import HaResource, HaRule
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.move import MoveFacts
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import ClusterState
-from ansible_collections.pve.mobility.plugins.module_utils.model.thresholds import Thresholds
 
 from .fixtures import Fixture, ids, judged
 from .made import CT, GIB, NODES, VM, VM_DISK, managed, move, stopped

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.move import Mode
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.move import Mode
 
 from .fixtures import Fixture, ids, judged
 from .made import VM, move

@@ -10,8 +10,8 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.checks.cpu_models import MODELS, required_cpu_flags
 from ansible_collections.pve.mobility.plugins.module_utils.checks.finding import Severity
-from ansible_collections.pve.mobility.plugins.module_utils.model.move import MoveFacts
-from ansible_collections.pve.mobility.plugins.module_utils.model.node_facts import Cpu, NodeFacts
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.node_facts import Cpu, NodeFacts
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.move import MoveFacts
 
 from .fixtures import Fixture, ids, judged
 from .made import CT, VM, VM_DISK, move, stopped

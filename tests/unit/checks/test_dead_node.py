@@ -6,8 +6,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.replication import ReplicationJob
-from ansible_collections.pve.mobility.plugins.module_utils.model.votes import QDevice, Votes
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.votes import QDevice, Votes
+from ansible_collections.pve.mobility.plugins.module_utils.model.replication.jobs import ReplicationJob
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.refusal import plan_refusal_message
 from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_cluster, check_drain
 

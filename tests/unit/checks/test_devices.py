@@ -11,13 +11,13 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.checks.finding import Severity
 from ansible_collections.pve.mobility.plugins.module_utils.checks.judge import judge_move
-from ansible_collections.pve.mobility.plugins.module_utils.model.guest_config import parse_guest_config
-from ansible_collections.pve.mobility.plugins.module_utils.model.mapping import MappedDevice, ResourceMapping
-from ansible_collections.pve.mobility.plugins.module_utils.model.move import Mode
-from ansible_collections.pve.mobility.plugins.module_utils.model.node_facts import NodeFacts
-from ansible_collections.pve.mobility.plugins.module_utils.model.running import RunningVm
-from ansible_collections.pve.mobility.plugins.module_utils.model.storage import SeenVolume
-from ansible_collections.pve.mobility.plugins.module_utils.model.unknown import Unknown
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.mapping import MappedDevice, ResourceMapping
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.node_facts import NodeFacts
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.running import RunningVm
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.unknown import Unknown
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.guest_config import parse_guest_config
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.move import Mode
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.storages import SeenVolume
 
 from .fixtures import Fixture, ids
 from .made import CT, CT_DISK, NFS, STORAGES, VM, VM_DISK, managed, move, stopped

@@ -12,18 +12,18 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.checks import disks
 from ansible_collections.pve.mobility.plugins.module_utils.checks.finding import Kind
 from ansible_collections.pve.mobility.plugins.module_utils.checks.judge import judge_disks
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
-from ansible_collections.pve.mobility.plugins.module_utils.model.disk import parse_ct_disk, parse_vm_disk
-from ansible_collections.pve.mobility.plugins.module_utils.model.disk_move import (
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.options import ClusterOptions
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.disk_move import (
     DiskMove,
     StoragePlace,
     StoredVolume,
     parse_storage_places,
     parse_stored_volume,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.model.options import ClusterOptions
-from ansible_collections.pve.mobility.plugins.module_utils.model.replication import ReplicationJob
-from ansible_collections.pve.mobility.plugins.module_utils.model.storage import ThinMetadata
+from ansible_collections.pve.mobility.plugins.module_utils.model.replication.jobs import ReplicationJob
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.disk import parse_ct_disk, parse_vm_disk
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.storages import ThinMetadata
 
 GIB = 2**30
 VM = Guest(104, "qemu", "pve1", "billing-db")

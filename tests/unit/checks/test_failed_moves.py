@@ -6,8 +6,12 @@ from __future__ import annotations
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.move import MoveFacts
-from ansible_collections.pve.mobility.plugins.module_utils.model.move_failure import FailedMove, Symptom, find_symptom
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.move_failure import (
+    FailedMove,
+    Symptom,
+    find_symptom,
+)
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.move import MoveFacts
 
 from .fixtures import Fixture
 from .made import move

@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.checks.judge import judge_move
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
-from ansible_collections.pve.mobility.plugins.module_utils.model.move import MoveFacts
-from ansible_collections.pve.mobility.plugins.module_utils.model.storage import Storage
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.move import MoveFacts
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.storages import Storage
 
 from .fixtures import Fixture, ids
 from .made import CT, DISKS, STORAGES, TANK, VM, job, managed, move, status, stopped

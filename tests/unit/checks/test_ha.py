@@ -12,13 +12,15 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.checks.finding import Severity
 from ansible_collections.pve.mobility.plugins.module_utils.checks.judge import judge_move
 from ansible_collections.pve.mobility.plugins.module_utils.checks.scope import Scope
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
-from ansible_collections.pve.mobility.plugins.module_utils.model.guest_config import parse_guest_config
-from ansible_collections.pve.mobility.plugins.module_utils.model.ha import Service
-from ansible_collections.pve.mobility.plugins.module_utils.model.ha_config import HaResource, HaRule, allowed_nodes
-from ansible_collections.pve.mobility.plugins.module_utils.model.move import MoveFacts
-from ansible_collections.pve.mobility.plugins.module_utils.model.predicted_precondition import predict_precondition
-from ansible_collections.pve.mobility.plugins.module_utils.model.zfs_facts import ZfsFacts
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.guest_config import parse_guest_config
+from ansible_collections.pve.mobility.plugins.module_utils.model.ha.ha_config import HaResource, HaRule, allowed_nodes
+from ansible_collections.pve.mobility.plugins.module_utils.model.ha.manager import Service
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.move import MoveFacts
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.predicted_precondition import (
+    predict_precondition,
+)
+from ansible_collections.pve.mobility.plugins.module_utils.model.zfs.zfs_facts import ZfsFacts
 
 from .fixtures import Fixture, ids
 from .made import CEPH, STORAGES, VM, VM_DISK, job, managed, move, scope, stopped

@@ -6,8 +6,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.ha import Service
-from ansible_collections.pve.mobility.plugins.module_utils.model.move import MoveFacts
+from ansible_collections.pve.mobility.plugins.module_utils.model.ha.manager import Service
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.move import MoveFacts
 
 from .fixtures import Fixture
 from .made import CT, VM, managed, move

@@ -12,14 +12,14 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.checks.finding import Severity
 from ansible_collections.pve.mobility.plugins.module_utils.checks.imports import ImportFacts, judge_import
 from ansible_collections.pve.mobility.plugins.module_utils.checks.judge import import_kinds
-from ansible_collections.pve.mobility.plugins.module_utils.model.disk_move import StoragePlace
-from ansible_collections.pve.mobility.plugins.module_utils.model.foreign_vm import (
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.foreign_vm import (
     ForeignDisk,
     ForeignVm,
     NewCard,
     NewDisk,
     NewVm,
 )
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.disk_move import StoragePlace
 
 GIB = 2**30
 DISK = ForeignDisk("scsi0", "esx:dc/ds1/web/web.vmdk", 10 * GIB)

@@ -16,7 +16,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.checks.links import c
 from ansible_collections.pve.mobility.plugins.module_utils.checks.migration_network import NetworkPlace
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.host import Output, ScriptHost
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.links import bottleneck_of, measure_ssh
-from ansible_collections.pve.mobility.plugins.module_utils.model.thresholds import Thresholds
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.thresholds import Thresholds
 
 from .fixtures import Fixture
 from .test_migration_network import GOOD, PLAIN, cluster_on

@@ -10,10 +10,10 @@ from typing import Any
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.checks.judge import judge_move
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
-from ansible_collections.pve.mobility.plugins.module_utils.model.guest_config import parse_guest_config
-from ansible_collections.pve.mobility.plugins.module_utils.model.move import MoveFacts
-from ansible_collections.pve.mobility.plugins.module_utils.model.storage import SeenVolume
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.guest_config import parse_guest_config
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.move import MoveFacts
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.storages import SeenVolume
 
 from .fixtures import Fixture, ids
 from .made import VM, VM_DISK, move, stopped

@@ -9,13 +9,13 @@ from typing import Any
 
 from ansible_collections.pve.mobility.plugins.module_utils.checks.finding import Severity
 from ansible_collections.pve.mobility.plugins.module_utils.checks.scope import Scope
-from ansible_collections.pve.mobility.plugins.module_utils.model.ha_config import HaResource
-from ansible_collections.pve.mobility.plugins.module_utils.model.move import MoveFacts
-from ansible_collections.pve.mobility.plugins.module_utils.model.network import Interface, NetworkEvidence
-from ansible_collections.pve.mobility.plugins.module_utils.model.node_facts import NodeFacts
-from ansible_collections.pve.mobility.plugins.module_utils.model.options import ClusterOptions
-from ansible_collections.pve.mobility.plugins.module_utils.model.thresholds import Thresholds
-from ansible_collections.pve.mobility.plugins.module_utils.model.unknown import Unknown
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.node_facts import NodeFacts
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.options import ClusterOptions
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.thresholds import Thresholds
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.unknown import Unknown
+from ansible_collections.pve.mobility.plugins.module_utils.model.ha.ha_config import HaResource
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.move import MoveFacts
+from ansible_collections.pve.mobility.plugins.module_utils.model.network.interfaces import Interface, NetworkEvidence
 
 from .fixtures import Fixture, ids, judged
 from .made import job, move, scope

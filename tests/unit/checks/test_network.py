@@ -9,11 +9,16 @@ from typing import Any
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.checks.finding import Severity
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
-from ansible_collections.pve.mobility.plugins.module_utils.model.move import MoveFacts
-from ansible_collections.pve.mobility.plugins.module_utils.model.network import Interface, NetworkEvidence, VNet, Zone
-from ansible_collections.pve.mobility.plugins.module_utils.model.node_facts import NodeFacts
-from ansible_collections.pve.mobility.plugins.module_utils.model.unknown import Unknown
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.node_facts import NodeFacts
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.unknown import Unknown
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.move import MoveFacts
+from ansible_collections.pve.mobility.plugins.module_utils.model.network.interfaces import (
+    Interface,
+    NetworkEvidence,
+    VNet,
+    Zone,
+)
 
 from .fixtures import Fixture, ids, judged
 from .made import CT, CT_DISK, VM, VM_DISK, move, stopped

@@ -11,12 +11,12 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.checks.finding import Severity
 from ansible_collections.pve.mobility.plugins.module_utils.checks.scope import Scope
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Node
-from ansible_collections.pve.mobility.plugins.module_utils.model.left_behind import LeftBehind
-from ansible_collections.pve.mobility.plugins.module_utils.model.node_facts import NodeFacts
-from ansible_collections.pve.mobility.plugins.module_utils.model.record import WorkSummary
-from ansible_collections.pve.mobility.plugins.module_utils.model.running import RunningTask
-from ansible_collections.pve.mobility.plugins.module_utils.model.unknown import Unknown
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.node_facts import NodeFacts
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Node
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.running import RunningTask
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.unknown import Unknown
+from ansible_collections.pve.mobility.plugins.module_utils.model.records.left_behind import LeftBehind
+from ansible_collections.pve.mobility.plugins.module_utils.model.records.record import WorkSummary
 
 from .fixtures import Fixture, ids, judged
 from .made import GIB, NODES, cluster, managed, move, scope

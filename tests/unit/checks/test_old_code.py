@@ -7,9 +7,9 @@ from __future__ import annotations
 from dataclasses import replace
 
 from ansible_collections.pve.mobility.plugins.module_utils.checks.old_code import check_updates_in_effect
-from ansible_collections.pve.mobility.plugins.module_utils.model.node_facts import NodeFacts
-from ansible_collections.pve.mobility.plugins.module_utils.model.old_code import OldCode
-from ansible_collections.pve.mobility.plugins.module_utils.model.running import RunningVm
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.node_facts import NodeFacts
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.running import RunningVm
+from ansible_collections.pve.mobility.plugins.module_utils.model.software.old_code import OldCode
 
 from .fixtures import Fixture
 from .made import VM, scope

@@ -7,8 +7,8 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.ha import parse_ha_status
-from ansible_collections.pve.mobility.plugins.module_utils.model.options import parse_cluster_options
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.options import parse_cluster_options
+from ansible_collections.pve.mobility.plugins.module_utils.model.ha.manager import parse_ha_status
 
 from .fixtures import Fixture, ids, judged
 from .made import managed, scope

@@ -5,7 +5,7 @@
 from dataclasses import replace
 
 from ansible_collections.pve.mobility.plugins.module_utils.inputs.placement import build_placement, parse_placement
-from ansible_collections.pve.mobility.plugins.module_utils.model.placement import APART, Placement, PlacementRule
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.placement import APART, Placement, PlacementRule
 
 from .fixtures import Fixture
 from .made import CT, VM, move, scope

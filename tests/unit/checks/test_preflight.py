@@ -9,16 +9,16 @@ from dataclasses import replace
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest, Node
-from ansible_collections.pve.mobility.plugins.module_utils.model.disk import Disk, DiskKind
-from ansible_collections.pve.mobility.plugins.module_utils.model.errors import Invalid
-from ansible_collections.pve.mobility.plugins.module_utils.model.guest_config import Device, GuestConfig
-from ansible_collections.pve.mobility.plugins.module_utils.model.history import ObservedMove
-from ansible_collections.pve.mobility.plugins.module_utils.model.node_facts import NodeFacts
-from ansible_collections.pve.mobility.plugins.module_utils.model.replication import ReplicationJob
+from ansible_collections.pve.mobility.plugins.module_utils.common.errors import Invalid
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.history import ObservedMove
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.node_facts import NodeFacts
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest, Node
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.thresholds import Thresholds
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.guest_config import Device, GuestConfig
+from ansible_collections.pve.mobility.plugins.module_utils.model.replication.jobs import ReplicationJob
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import ClusterState
-from ansible_collections.pve.mobility.plugins.module_utils.model.storage import Storage
-from ansible_collections.pve.mobility.plugins.module_utils.model.thresholds import Thresholds
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.disk import Disk, DiskKind
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.storages import Storage
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.options import Options
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.refusal import plan_refusal_message
 from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import (

@@ -4,8 +4,8 @@
 
 from dataclasses import replace
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.backup import BackupJob
-from ansible_collections.pve.mobility.plugins.module_utils.model.offsite import OffsitePlace
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.backup import BackupJob
+from ansible_collections.pve.mobility.plugins.module_utils.model.records.offsite import OffsitePlace
 
 from .fixtures import Fixture, ids
 from .made import NFS, STORAGES, VM, move, scope

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.zfs_facts import parse_zfs_facts
+from ansible_collections.pve.mobility.plugins.module_utils.model.zfs.zfs_facts import parse_zfs_facts
 
 from .fixtures import Fixture
 from .made import VM, job, scope

@@ -9,11 +9,11 @@ from typing import Any
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.checks.finding import Severity
-from ansible_collections.pve.mobility.plugins.module_utils.model.move import MoveFacts
-from ansible_collections.pve.mobility.plugins.module_utils.model.network import Interface
-from ansible_collections.pve.mobility.plugins.module_utils.model.node_facts import NodeFacts
-from ansible_collections.pve.mobility.plugins.module_utils.model.precondition import parse_precondition
-from ansible_collections.pve.mobility.plugins.module_utils.model.running import RunningVm
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.node_facts import NodeFacts
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.running import RunningVm
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.precondition import parse_precondition
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.move import MoveFacts
+from ansible_collections.pve.mobility.plugins.module_utils.model.network.interfaces import Interface
 
 from .fixtures import Fixture, ids, judged
 from .made import CT, CT_DISK, VM, VM_DISK, move, scope, stopped

@@ -13,14 +13,14 @@ from ansible_collections.pve.mobility.plugins.module_utils.checks.finding import
 from ansible_collections.pve.mobility.plugins.module_utils.checks.judge import judge_move, judge_scope
 from ansible_collections.pve.mobility.plugins.module_utils.checks.replication import format_rounded_duration
 from ansible_collections.pve.mobility.plugins.module_utils.checks.scope import Scope
-from ansible_collections.pve.mobility.plugins.module_utils.model.backup import BackupJob
-from ansible_collections.pve.mobility.plugins.module_utils.model.ha_config import HaRule
-from ansible_collections.pve.mobility.plugins.module_utils.model.move import MoveFacts
-from ansible_collections.pve.mobility.plugins.module_utils.model.options import ClusterOptions
-from ansible_collections.pve.mobility.plugins.module_utils.model.replica_evidence import ReplicaEvidence
-from ansible_collections.pve.mobility.plugins.module_utils.model.replication import ReplicationJob
-from ansible_collections.pve.mobility.plugins.module_utils.model.storage import Storage, StorageStatus
-from ansible_collections.pve.mobility.plugins.module_utils.model.zfs_facts import ZfsFacts
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.options import ClusterOptions
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.backup import BackupJob
+from ansible_collections.pve.mobility.plugins.module_utils.model.ha.ha_config import HaRule
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.move import MoveFacts
+from ansible_collections.pve.mobility.plugins.module_utils.model.replication.jobs import ReplicationJob
+from ansible_collections.pve.mobility.plugins.module_utils.model.replication.replica_evidence import ReplicaEvidence
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.storages import Storage, StorageStatus
+from ansible_collections.pve.mobility.plugins.module_utils.model.zfs.zfs_facts import ZfsFacts
 
 from .fixtures import Fixture, ids
 from .made import CT, DISKS, NOW, STORAGES, TANK, VM, job, managed, move, scope, status, stopped

@@ -9,12 +9,12 @@ from dataclasses import replace
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.checks.corosync_link import LongCopy, check_long_copies
-from ansible_collections.pve.mobility.plugins.module_utils.model.guest_config import parse_guest_config
-from ansible_collections.pve.mobility.plugins.module_utils.model.node_facts import NodeFacts
-from ansible_collections.pve.mobility.plugins.module_utils.model.options import ClusterOptions
-from ansible_collections.pve.mobility.plugins.module_utils.model.storage import Storage
-from ansible_collections.pve.mobility.plugins.module_utils.model.storage_servers import storages_served_by_node
-from ansible_collections.pve.mobility.plugins.module_utils.model.thresholds import Thresholds
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.node_facts import NodeFacts
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.options import ClusterOptions
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.thresholds import Thresholds
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.guest_config import parse_guest_config
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.storages import Storage
+from ansible_collections.pve.mobility.plugins.module_utils.model.verdicts.storage_servers import storages_served_by_node
 from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import PreflightVerdict
 
 from .fixtures import Fixture, ids

@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.checks.judge import judge_move
-from ansible_collections.pve.mobility.plugins.module_utils.model.move import MoveFacts
-from ansible_collections.pve.mobility.plugins.module_utils.model.storage import Storage
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.move import MoveFacts
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.storages import Storage
 
 from .fixtures import Fixture, ids, judged
 from .made import DISKS, GIB, STORAGES, VM, move, scope, status, stopped

@@ -11,16 +11,20 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.checks.finding import Severity
 from ansible_collections.pve.mobility.plugins.module_utils.checks.judge import judge_move
-from ansible_collections.pve.mobility.plugins.module_utils.model.ha_config import HaResource
-from ansible_collections.pve.mobility.plugins.module_utils.model.move import MoveFacts
-from ansible_collections.pve.mobility.plugins.module_utils.model.precondition import (
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.unknown import Unknown
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.precondition import (
     Hindrance,
     LocalDisk,
     Precondition,
 )
+from ansible_collections.pve.mobility.plugins.module_utils.model.ha.ha_config import HaResource
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.move import MoveFacts
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import ClusterState
-from ansible_collections.pve.mobility.plugins.module_utils.model.storage import SeenVolume, Storage, StorageStatus
-from ansible_collections.pve.mobility.plugins.module_utils.model.unknown import Unknown
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.storages import (
+    SeenVolume,
+    Storage,
+    StorageStatus,
+)
 
 from .fixtures import Fixture, ids
 from .made import (

@@ -6,10 +6,10 @@ from dataclasses import replace
 
 from ansible_collections.pve.mobility.plugins.module_utils.checks.scope import Scope
 from ansible_collections.pve.mobility.plugins.module_utils.checks.strays import check_leftover_disks
-from ansible_collections.pve.mobility.plugins.module_utils.model.ha_config import HaResource
-from ansible_collections.pve.mobility.plugins.module_utils.model.placement import Placement, PlacementRule
-from ansible_collections.pve.mobility.plugins.module_utils.model.storage import SeenVolume
-from ansible_collections.pve.mobility.plugins.module_utils.model.zfs_facts import ZfsFacts
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.placement import Placement, PlacementRule
+from ansible_collections.pve.mobility.plugins.module_utils.model.ha.ha_config import HaResource
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.storages import SeenVolume
+from ansible_collections.pve.mobility.plugins.module_utils.model.zfs.zfs_facts import ZfsFacts
 
 from .fixtures import Fixture
 from .made import move

@@ -8,7 +8,7 @@ from dataclasses import replace
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.running import RunningTask
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.running import RunningTask
 
 from .fixtures import Fixture, ids, judged
 from .made import CT, CT_DISK, NOW, VM, VM_DISK, move, scope, stopped

@@ -9,7 +9,7 @@ from dataclasses import replace
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.checks.finding import Severity
-from ansible_collections.pve.mobility.plugins.module_utils.model.storage import Storage, ThinMetadata
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.storages import Storage, ThinMetadata
 
 from .fixtures import Fixture, judged
 from .made import DISKS, GIB, STORAGES, VM, move, scope, status, stopped

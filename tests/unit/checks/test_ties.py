@@ -9,9 +9,9 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.move import MoveFacts
-from ansible_collections.pve.mobility.plugins.module_utils.model.storage import SeenVolume
-from ansible_collections.pve.mobility.plugins.module_utils.model.unknown import Unknown
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.unknown import Unknown
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.move import MoveFacts
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.storages import SeenVolume
 from pve_lab.guests import keys
 
 from .fixtures import Fixture, ids, judged

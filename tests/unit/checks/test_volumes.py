@@ -8,8 +8,8 @@ from dataclasses import replace
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.disk import owner_of
-from ansible_collections.pve.mobility.plugins.module_utils.model.guest_config import parse_guest_config
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.guest_config import parse_guest_config
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.disk import owner_of
 
 from .fixtures import Fixture, ids
 from .made import CT, STORAGES, TANK, VM, job, move, scope

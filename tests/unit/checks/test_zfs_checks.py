@@ -13,10 +13,10 @@ from typing import Any
 from ansible_collections.pve.mobility.plugins.module_utils.checks.judge import judge_scope
 from ansible_collections.pve.mobility.plugins.module_utils.checks.scope import Scope
 from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.output import parse_number, parse_pools
-from ansible_collections.pve.mobility.plugins.module_utils.model.datasets import Dataset, DatasetSnapshot
-from ansible_collections.pve.mobility.plugins.module_utils.model.guest_config import snapshot_disks
-from ansible_collections.pve.mobility.plugins.module_utils.model.replica_evidence import ReplicaEvidence
-from ansible_collections.pve.mobility.plugins.module_utils.model.zfs_facts import (
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.guest_config import snapshot_disks
+from ansible_collections.pve.mobility.plugins.module_utils.model.replication.replica_evidence import ReplicaEvidence
+from ansible_collections.pve.mobility.plugins.module_utils.model.zfs.datasets import Dataset, DatasetSnapshot
+from ansible_collections.pve.mobility.plugins.module_utils.model.zfs.zfs_facts import (
     ForeignSnapshot,
     ZfsFacts,
     parse_zfs_facts,

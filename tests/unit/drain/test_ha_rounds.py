@@ -12,7 +12,7 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.execution.executor.ha_rounds import HaRounds
 from ansible_collections.pve.mobility.plugins.module_utils.execution.executor.move_queue import MoveQueue
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.handle import MoveHandle
-from ansible_collections.pve.mobility.plugins.module_utils.model.ha import parse_ha_status
+from ansible_collections.pve.mobility.plugins.module_utils.model.ha.manager import parse_ha_status
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.plan import ParallelLimits
 
 

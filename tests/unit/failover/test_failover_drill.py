@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
-from ansible_collections.pve.mobility.plugins.module_utils.model.errors import Invalid
-from ansible_collections.pve.mobility.plugins.module_utils.model.storage import Storage
+from ansible_collections.pve.mobility.plugins.module_utils.common.errors import Invalid
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.storages import Storage
 from ansible_collections.pve.mobility.plugins.module_utils.planning.failover.drill import DrillGuest, plan_drill_guest
 
 STORAGES = (Storage("tank", type="zfspool", where="rpool/data"), Storage("ceph", type="rbd", where="vms"))

@@ -18,7 +18,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.drift impor
     replicas,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drift.run import ApplyStep
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
 
 from . import refuses
 

@@ -19,7 +19,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.offsite imp
 from ansible_collections.pve.mobility.plugins.module_utils.execution.replication import decide
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import prepare, shutdown, zfs_storage
 from ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade import lock_pool
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
 from ansible_collections.pve.mobility.plugins.module_utils.planning.offsite import jobs
 from ansible_collections.pve.mobility.plugins.module_utils.planning.replication.replica_set import GuestPlan
 from ansible_collections.pve.mobility.plugins.module_utils.planning.storage.zfs_storage import StorageOnNode

@@ -10,12 +10,8 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import TaskFailed
 from ansible_collections.pve.mobility.plugins.module_utils.execution.recovery import old_disks
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
-from ansible_collections.pve.mobility.plugins.module_utils.model.datasets import (
-    Dataset,
-    DatasetSnapshot,
-    PoolRoom,
-)
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.model.zfs.datasets import Dataset, DatasetSnapshot, PoolRoom
 from ansible_collections.pve.mobility.plugins.module_utils.planning.recovery.old_disks import plan_old_disk
 from ansible_collections.pve.mobility.plugins.module_utils.planning.recovery.rollback import (
     plan_rollback,

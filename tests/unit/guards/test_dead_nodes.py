@@ -12,8 +12,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.node.host i
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.life import sign_of_life
 from ansible_collections.pve.mobility.plugins.module_utils.execution.offsite.restore_guest import Target
 from ansible_collections.pve.mobility.plugins.module_utils.execution.recovery import proof, receivers
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
-from ansible_collections.pve.mobility.plugins.module_utils.model.streams import StreamReceiver, has_sender
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.model.zfs.streams import StreamReceiver, has_sender
 
 from . import FAILS, OK
 

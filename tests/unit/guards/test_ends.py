@@ -11,9 +11,13 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import NodeUnreachable
 from ansible_collections.pve.mobility.plugins.module_utils.execution.guest import paused
 from ansible_collections.pve.mobility.plugins.module_utils.execution.guest.halted import halted_by, halted_by_backups
-from ansible_collections.pve.mobility.plugins.module_utils.model.final_state import ClosingLook, End, GuestStart
-from ansible_collections.pve.mobility.plugins.module_utils.model.move import Mode
-from ansible_collections.pve.mobility.plugins.module_utils.model.record import RecordedGuest, WorkRecord
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.move import Mode
+from ansible_collections.pve.mobility.plugins.module_utils.model.records.record import RecordedGuest, WorkRecord
+from ansible_collections.pve.mobility.plugins.module_utils.model.verdicts.final_state import (
+    ClosingLook,
+    End,
+    GuestStart,
+)
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.plan import Move
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.progress import DONE, DrainMove
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.verdict import (

@@ -8,7 +8,7 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.checks.effects import RULE_IS_WRITTEN
 from ansible_collections.pve.mobility.plugins.module_utils.checks.ha_rules import RuleChange
-from ansible_collections.pve.mobility.plugins.module_utils.model.ha_config import NODES, RESOURCES, HaRule
+from ansible_collections.pve.mobility.plugins.module_utils.model.ha.ha_config import NODES, RESOURCES, HaRule
 
 
 def sids(digits):

@@ -10,22 +10,22 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Conflict
 from ansible_collections.pve.mobility.plugins.module_utils.execution.guest.debts import _why_void
 from ansible_collections.pve.mobility.plugins.module_utils.execution.offsite.restore_guest import Target
-from ansible_collections.pve.mobility.plugins.module_utils.model import pending_undo
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
-from ansible_collections.pve.mobility.plugins.module_utils.model.identity import (
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.identity import (
     Identity,
     Occupants,
     compare_identities,
     parse_marks,
     short_hash,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.model.record import (
+from ansible_collections.pve.mobility.plugins.module_utils.model.records.record import (
     HELD,
     RULE_DISABLED,
     RecordedGuest,
     RecordFlag,
     WorkRecord,
 )
+from ansible_collections.pve.mobility.plugins.module_utils.model.verdicts import pending_undo
 from ansible_collections.pve.mobility.plugins.module_utils.planning.drift.found import FoundCluster
 
 A, B = "a" * 8, "b" * 8

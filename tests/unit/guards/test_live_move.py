@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.disk import parse_vm_disk
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.disk import parse_vm_disk
 from ansible_collections.pve.mobility.plugins.module_utils.planning.recovery.live_move import (
     are_of_one_time,
     end_of_move,

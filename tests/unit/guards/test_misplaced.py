@@ -11,8 +11,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Tas
 from ansible_collections.pve.mobility.plugins.module_utils.api.task_list import parse_tasks
 from ansible_collections.pve.mobility.plugins.module_utils.execution.recovery import ha, misplaced
 from ansible_collections.pve.mobility.plugins.module_utils.execution.recovery.old_disks import require_current_disks
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
-from ansible_collections.pve.mobility.plugins.module_utils.model.storage import Storage
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.storages import Storage
 from ansible_collections.pve.mobility.plugins.module_utils.planning.recovery.misplaced import (
     Holder,
     Traces,

@@ -19,7 +19,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.move.follow
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.handle import MoveHandle
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node import cordon
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import move_disk
-from ansible_collections.pve.mobility.plugins.module_utils.model.disk import DiskKind
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.disk import DiskKind
 
 from . import refuses
 

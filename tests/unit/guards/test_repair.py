@@ -6,15 +6,15 @@ from dataclasses import replace
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
-from ansible_collections.pve.mobility.plugins.module_utils.model.datasets import Dataset, DatasetSnapshot
-from ansible_collections.pve.mobility.plugins.module_utils.model.guest_config import parse_guest_config
-from ansible_collections.pve.mobility.plugins.module_utils.model.recovery import with_holder
-from ansible_collections.pve.mobility.plugins.module_utils.model.replica import judge_replica
-from ansible_collections.pve.mobility.plugins.module_utils.model.replica_evidence import ReplicaEvidence
-from ansible_collections.pve.mobility.plugins.module_utils.model.replication import ReplicationJob
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.guest_config import parse_guest_config
+from ansible_collections.pve.mobility.plugins.module_utils.model.records.recovery import with_holder
+from ansible_collections.pve.mobility.plugins.module_utils.model.replication.jobs import ReplicationJob
+from ansible_collections.pve.mobility.plugins.module_utils.model.replication.replica_evidence import ReplicaEvidence
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import ClusterState
-from ansible_collections.pve.mobility.plugins.module_utils.model.storage import Storage
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.storages import Storage
+from ansible_collections.pve.mobility.plugins.module_utils.model.verdicts.replica import judge_replica
+from ansible_collections.pve.mobility.plugins.module_utils.model.zfs.datasets import Dataset, DatasetSnapshot
 from ansible_collections.pve.mobility.plugins.module_utils.planning.replication.repair import NodeProof, RepairPlanner
 
 GUEST = Guest(100, "qemu", "pve1")

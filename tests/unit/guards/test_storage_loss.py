@@ -14,9 +14,9 @@ from ansible_collections.pve.mobility.plugins.module_utils.checks.storage_loss i
 from ansible_collections.pve.mobility.plugins.module_utils.execution import visibility
 from ansible_collections.pve.mobility.plugins.module_utils.execution.rights import Rights
 from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.encryption import is_encrypted
-from ansible_collections.pve.mobility.plugins.module_utils.model.access import RoleGrant
-from ansible_collections.pve.mobility.plugins.module_utils.model.backup import BackupJob
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.access import RoleGrant
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.backup import BackupJob
 from tests.unit.checks.test_disks import move as disk_move
 from tests.unit.checks.test_encryption import with_encryption
 

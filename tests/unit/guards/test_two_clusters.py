@@ -11,7 +11,7 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import MobilityError
 from ansible_collections.pve.mobility.plugins.module_utils.api.task_list import parse_tasks
 from ansible_collections.pve.mobility.plugins.module_utils.execution.remote import attempt, deletion, settle
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
 
 from . import ask, finish
 

@@ -13,9 +13,9 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blo
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.health import find_lost_parts
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.host import Output
 from ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade import node_health, versions
-from ansible_collections.pve.mobility.plugins.module_utils.model.guest_config import parse_guest_config
-from ansible_collections.pve.mobility.plugins.module_utils.model.placement import Placement, PlacementRule
-from ansible_collections.pve.mobility.plugins.module_utils.model.storage import Storage
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.guest_config import parse_guest_config
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.placement import Placement, PlacementRule
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.storages import Storage
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.options import Options
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Policy
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.repair import Repair

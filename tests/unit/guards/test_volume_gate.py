@@ -14,12 +14,19 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.replication
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import old_disks
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.request import DiskRequest
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.work import DiskStep, DiskWork
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
-from ansible_collections.pve.mobility.plugins.module_utils.model.guest_config import SnapshotDisk, parse_guest_config
-from ansible_collections.pve.mobility.plugins.module_utils.model.replication import ReplicationJob
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.guest_config import (
+    SnapshotDisk,
+    parse_guest_config,
+)
+from ansible_collections.pve.mobility.plugins.module_utils.model.replication.jobs import ReplicationJob
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import ClusterState
-from ansible_collections.pve.mobility.plugins.module_utils.model.storage import SeenVolume, Storage
-from ansible_collections.pve.mobility.plugins.module_utils.model.unused import VolumeUse, VolumeUsers, VolumeVerdict
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.storages import SeenVolume, Storage
+from ansible_collections.pve.mobility.plugins.module_utils.model.verdicts.unused import (
+    VolumeUse,
+    VolumeUsers,
+    VolumeVerdict,
+)
 from ansible_collections.pve.mobility.plugins.module_utils.planning.replication.replica_set import JobChange
 
 GUEST = Guest(100, "qemu", "pve1")

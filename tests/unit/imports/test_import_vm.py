@@ -11,16 +11,16 @@ from typing import Any
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import error_from_answer
+from ansible_collections.pve.mobility.plugins.module_utils.common.errors import Invalid
 from ansible_collections.pve.mobility.plugins.module_utils.execution.imports.sources import explain_source_error
-from ansible_collections.pve.mobility.plugins.module_utils.model.disk_move import StoragePlace
-from ansible_collections.pve.mobility.plugins.module_utils.model.errors import Invalid
-from ansible_collections.pve.mobility.plugins.module_utils.model.foreign_vm import (
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.foreign_vm import (
     ForeignVm,
     ImportNote,
     NewVm,
     parse_foreign_vm,
     parse_import_note,
 )
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.disk_move import StoragePlace
 from ansible_collections.pve.mobility.plugins.module_utils.planning.imports import (
     ImportWish,
     parse_networks,

@@ -6,8 +6,8 @@ from __future__ import annotations
 
 import pytest
 
+from ansible_collections.pve.mobility.plugins.module_utils.common.errors import Invalid
 from ansible_collections.pve.mobility.plugins.module_utils.inputs.files import read_json, read_text
-from ansible_collections.pve.mobility.plugins.module_utils.model.errors import Invalid
 
 TEXT = '{"name": "Büro"}\r\n'
 

@@ -6,10 +6,10 @@ from __future__ import annotations
 
 import pytest
 
+from ansible_collections.pve.mobility.plugins.module_utils.common.errors import Invalid
 from ansible_collections.pve.mobility.plugins.module_utils.execution.selector import Selector
 from ansible_collections.pve.mobility.plugins.module_utils.inputs.guests import select_guests
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
-from ansible_collections.pve.mobility.plugins.module_utils.model.errors import Invalid
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
 from tests.conformance.client import Lab
 from tests.integration.as_user import call
 

@@ -12,15 +12,16 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from ansible_collections.pve.mobility.plugins.module_utils.inputs.files import decode_text, parse_json
-from ansible_collections.pve.mobility.plugins.module_utils.inputs.guests import select_guests
-from ansible_collections.pve.mobility.plugins.module_utils.model import propstring, schedule
-from ansible_collections.pve.mobility.plugins.module_utils.model.errors import Invalid
-from ansible_collections.pve.mobility.plugins.module_utils.model.quantity import (
+from ansible_collections.pve.mobility.plugins.module_utils.common import propstring
+from ansible_collections.pve.mobility.plugins.module_utils.common.errors import Invalid
+from ansible_collections.pve.mobility.plugins.module_utils.common.quantity import (
     parse_rate_kib,
     parse_rate_mb,
     parse_seconds,
 )
+from ansible_collections.pve.mobility.plugins.module_utils.inputs.files import decode_text, parse_json
+from ansible_collections.pve.mobility.plugins.module_utils.inputs.guests import select_guests
+from ansible_collections.pve.mobility.plugins.module_utils.model.replication import schedule
 
 from .test_guests import GUESTS
 

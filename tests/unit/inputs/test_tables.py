@@ -16,8 +16,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from ansible_collections.pve.mobility.plugins.module_utils.argument_spec import ONE_IMPORT
+from ansible_collections.pve.mobility.plugins.module_utils.common.errors import Invalid
 from ansible_collections.pve.mobility.plugins.module_utils.inputs.vm_table import read_vm_table
-from ansible_collections.pve.mobility.plugins.module_utils.model.errors import Invalid
 
 QUICK = settings(max_examples=150, derandomize=True, deadline=None)
 WEB = {"source": ["esx:web1"]}

@@ -23,7 +23,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.move.verdic
     Observation,
     judge_observation,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.model.ha import HaStatus, LrmResult, Service
+from ansible_collections.pve.mobility.plugins.module_utils.model.ha.manager import HaStatus, LrmResult, Service
 
 TIMELINES = Path(__file__).parents[2] / "conformance" / "timelines"
 

@@ -20,7 +20,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.move.follow
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.handle import MoveHandle
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.prepare import MoveDecision
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.verdict import MoveState, MoveVerdict
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
 from tests.unit.waiting import Time
 
 TASK = "UPID:pve1:00000BB1:0003C646:6B03ABA2:qmigrate:110:mover@pve:"

@@ -23,10 +23,10 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.move.sync i
     job_to_sync,
     sync_replica,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest, Node
-from ansible_collections.pve.mobility.plugins.module_utils.model.move import Mode, MoveFacts
-from ansible_collections.pve.mobility.plugins.module_utils.model.precondition import Precondition
-from ansible_collections.pve.mobility.plugins.module_utils.model.replication import ReplicationJob
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest, Node
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.precondition import Precondition
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.move import Mode, MoveFacts
+from ansible_collections.pve.mobility.plugins.module_utils.model.replication.jobs import ReplicationJob
 from tests.unit.waiting import Time
 
 GUEST = Guest(103, "qemu", "pve1", "vm103", "running")

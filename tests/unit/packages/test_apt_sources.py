@@ -6,7 +6,10 @@ from __future__ import annotations
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.apt_sources import convert_sources, uses_release
+from ansible_collections.pve.mobility.plugins.module_utils.model.software.apt_sources import (
+    convert_sources,
+    uses_release,
+)
 
 
 @pytest.mark.parametrize(

@@ -16,7 +16,7 @@ from collections.abc import Sequence
 
 import highspy
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import ClusterState
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Pinned
 from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.planner import plan_upgrade

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.storage import Storage
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.storages import Storage
 from tests.unit.checks.fixtures import ids
 from tests.unit.checks.made import DISKS, GIB, STORAGES, VM, move, status
 

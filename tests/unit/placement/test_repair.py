@@ -6,8 +6,8 @@ import itertools
 import random
 from dataclasses import replace
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.guest_config import parse_guest_config
-from ansible_collections.pve.mobility.plugins.module_utils.model.placement import Placement, PlacementRule
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.guest_config import parse_guest_config
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.placement import Placement, PlacementRule
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.options import Options
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Policy
 from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.planner import plan_repair

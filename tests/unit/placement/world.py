@@ -7,16 +7,16 @@ from __future__ import annotations
 import random
 from dataclasses import dataclass, field
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest, Node
-from ansible_collections.pve.mobility.plugins.module_utils.model.disk import Disk, DiskKind
-from ansible_collections.pve.mobility.plugins.module_utils.model.guest_config import Device, GuestConfig
-from ansible_collections.pve.mobility.plugins.module_utils.model.ha import HaStatus, Service
-from ansible_collections.pve.mobility.plugins.module_utils.model.ha_config import HaResource, HaRule
-from ansible_collections.pve.mobility.plugins.module_utils.model.node_facts import NodeFacts
-from ansible_collections.pve.mobility.plugins.module_utils.model.options import ClusterOptions
-from ansible_collections.pve.mobility.plugins.module_utils.model.replication import ReplicationJob
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.node_facts import NodeFacts
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.options import ClusterOptions
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest, Node
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.guest_config import Device, GuestConfig
+from ansible_collections.pve.mobility.plugins.module_utils.model.ha.ha_config import HaResource, HaRule
+from ansible_collections.pve.mobility.plugins.module_utils.model.ha.manager import HaStatus, Service
+from ansible_collections.pve.mobility.plugins.module_utils.model.replication.jobs import ReplicationJob
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import ClusterState
-from ansible_collections.pve.mobility.plugins.module_utils.model.storage import Storage, StorageStatus
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.disk import Disk, DiskKind
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.storages import Storage, StorageStatus
 
 GIB = 2**30
 OLD_MIX = ("8.4.14", "9.0.11", "9.1.4", "9.2.11")

@@ -8,8 +8,8 @@ from dataclasses import replace
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.datasets import Dataset, DatasetSnapshot
-from ansible_collections.pve.mobility.plugins.module_utils.model.replication import ReplicationJob
+from ansible_collections.pve.mobility.plugins.module_utils.model.replication.jobs import ReplicationJob
+from ansible_collections.pve.mobility.plugins.module_utils.model.zfs.datasets import Dataset, DatasetSnapshot
 from ansible_collections.pve.mobility.plugins.module_utils.planning.recovery.plan import RescuePlanner, parse_casualty
 from tests.unit.checks.made import NODES, VM, cluster
 

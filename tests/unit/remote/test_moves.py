@@ -12,7 +12,7 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.api.tasks import TaskLog
 from ansible_collections.pve.mobility.plugins.module_utils.api.upid import Upid
 from ansible_collections.pve.mobility.plugins.module_utils.execution.remote.attempt import Attempt
-from ansible_collections.pve.mobility.plugins.module_utils.model.record import RecordOwner, current_records
+from ansible_collections.pve.mobility.plugins.module_utils.model.records.record import RecordOwner, current_records
 from ansible_collections.pve.mobility.plugins.module_utils.work.record import Records
 from pve_lab.remote_shell import run_line
 from tests.bench.remote import requests_per_guest

@@ -10,7 +10,7 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.checks.formats import FORMAT
 from ansible_collections.pve.mobility.plugins.module_utils.checks.network import NIC_MTU
-from ansible_collections.pve.mobility.plugins.module_utils.model.privileges import needs_of
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.privileges import needs_of
 from tests.chaos.remote import STORAGES
 from tests.chaos.two_clusters import TwoClusters, shipped
 from tests.chaos.wire import scratch

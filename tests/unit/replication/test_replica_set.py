@@ -11,11 +11,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest, Node
-from ansible_collections.pve.mobility.plugins.module_utils.model.disk import parse_vm_disk
-from ansible_collections.pve.mobility.plugins.module_utils.model.replica import Evidence, Replica
-from ansible_collections.pve.mobility.plugins.module_utils.model.replica_failure import explain_failure
-from ansible_collections.pve.mobility.plugins.module_utils.model.replication import ReplicationJob
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest, Node
+from ansible_collections.pve.mobility.plugins.module_utils.model.replication.jobs import ReplicationJob
+from ansible_collections.pve.mobility.plugins.module_utils.model.replication.replica_failure import explain_failure
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.disk import parse_vm_disk
+from ansible_collections.pve.mobility.plugins.module_utils.model.verdicts.replica import Evidence, Replica
 from ansible_collections.pve.mobility.plugins.module_utils.planning.replication.replica_set import (
     GuestPlan,
     Settings,

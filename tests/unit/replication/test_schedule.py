@@ -11,8 +11,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ansible_collections.pve.mobility.plugins.module_utils.model import schedule
-from ansible_collections.pve.mobility.plugins.module_utils.model.schedule import (
+from ansible_collections.pve.mobility.plugins.module_utils.model.replication import schedule
+from ansible_collections.pve.mobility.plugins.module_utils.model.replication.schedule import (
     format_schedule,
     is_same_schedule,
     longest_gap,

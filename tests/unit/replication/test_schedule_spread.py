@@ -9,7 +9,10 @@ from collections import Counter
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.schedule import format_schedule, parse_schedule
+from ansible_collections.pve.mobility.plugins.module_utils.model.replication.schedule import (
+    format_schedule,
+    parse_schedule,
+)
 from ansible_collections.pve.mobility.plugins.module_utils.planning.replication.schedule_spread import (
     WantedJob,
     spread_schedules,

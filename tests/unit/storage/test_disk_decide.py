@@ -28,9 +28,9 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.mov
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.prepare import DiskDecision, decide_disks
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.request import DiskRequest, from_options
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.work import DiskStep, DiskWork
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
-from ansible_collections.pve.mobility.plugins.module_utils.model.disk import parse_ct_disk
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import ClusterState
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.disk import parse_ct_disk
 
 GIB = 2**30
 UPID = "UPID:pve1:00000BB1:0003C646:6B03ABA2:qmmove:100:root@pam:"

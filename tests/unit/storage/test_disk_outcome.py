@@ -14,9 +14,9 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.storage imp
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.in_progress import parse_copied_volume
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.request import DiskRequest
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.work import DiskStep, DiskWork
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
-from ansible_collections.pve.mobility.plugins.module_utils.model.disk import parse_vm_disk
-from ansible_collections.pve.mobility.plugins.module_utils.model.guest_config import parse_guest_config
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.guest_config import parse_guest_config
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.disk import parse_vm_disk
 
 SOURCE = "old:100/vm-100-disk-0.raw"
 STEP = DiskStep(parse_vm_disk("scsi0", f"{SOURCE},iothread=1,cache=writeback"), "raw", task="UPID:x")

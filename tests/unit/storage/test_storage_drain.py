@@ -9,13 +9,13 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest, Node
-from ansible_collections.pve.mobility.plugins.module_utils.model.disk_move import StoragePlace, StoredVolume
-from ansible_collections.pve.mobility.plugins.module_utils.model.errors import Invalid
-from ansible_collections.pve.mobility.plugins.module_utils.model.guest_config import parse_guest_config
-from ansible_collections.pve.mobility.plugins.module_utils.model.replication import ReplicationJob
+from ansible_collections.pve.mobility.plugins.module_utils.common.errors import Invalid
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest, Node
+from ansible_collections.pve.mobility.plugins.module_utils.model.guests.guest_config import parse_guest_config
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.disk_move import StoragePlace, StoredVolume
+from ansible_collections.pve.mobility.plugins.module_utils.model.replication.jobs import ReplicationJob
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import ClusterState
-from ansible_collections.pve.mobility.plugins.module_utils.model.storage import Storage
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.storages import Storage
 from ansible_collections.pve.mobility.plugins.module_utils.planning.storage.content import Inventory, classify_volumes
 from ansible_collections.pve.mobility.plugins.module_utils.planning.storage.storage_drain import (
     DrainOptions,

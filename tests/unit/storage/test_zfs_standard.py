@@ -10,8 +10,8 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Invalid
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.zfs_standard import parse_standards
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
-from ansible_collections.pve.mobility.plugins.module_utils.model.storage import Storage
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.storages import Storage
 from ansible_collections.pve.mobility.plugins.module_utils.planning.storage.zfs_standard import (
     Audit,
     DiskOn,

@@ -12,11 +12,11 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import error_from_answer
 from ansible_collections.pve.mobility.plugins.module_utils.checks.storage_loss import StorageLoss
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
-from ansible_collections.pve.mobility.plugins.module_utils.model.disk_move import StoredVolume
-from ansible_collections.pve.mobility.plugins.module_utils.model.errors import Invalid
-from ansible_collections.pve.mobility.plugins.module_utils.model.storage import Storage
-from ansible_collections.pve.mobility.plugins.module_utils.model.zfs_storage import (
+from ansible_collections.pve.mobility.plugins.module_utils.common.errors import Invalid
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.disk_move import StoredVolume
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.storages import Storage
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.zfs_storage import (
     Fixed,
     StorageChange,
     block_bytes,

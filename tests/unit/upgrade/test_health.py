@@ -12,7 +12,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.node import
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.host import Output
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.own_parts import HealthReading
 from ansible_collections.pve.mobility.plugins.module_utils.execution.packages import dkms
-from ansible_collections.pve.mobility.plugins.module_utils.model.storage import Storage
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.storages import Storage
 
 POOL = """  pool: tank
  state: ONLINE

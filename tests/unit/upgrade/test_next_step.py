@@ -8,8 +8,8 @@ from datetime import datetime, timedelta, timezone
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.codec import Malformed
-from ansible_collections.pve.mobility.plugins.module_utils.model.errors import Invalid
+from ansible_collections.pve.mobility.plugins.module_utils.common.codec import Malformed
+from ansible_collections.pve.mobility.plugins.module_utils.common.errors import Invalid
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.plan import Step, StepKind
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Pinned
 from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.next_step import (

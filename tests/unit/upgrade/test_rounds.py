@@ -8,10 +8,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from ansible_collections.pve.mobility.plugins.module_utils.common.errors import Invalid
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.collect import EVERYTHING
-from ansible_collections.pve.mobility.plugins.module_utils.model.errors import Invalid
-from ansible_collections.pve.mobility.plugins.module_utils.model.ha_config import HaRule
-from ansible_collections.pve.mobility.plugins.module_utils.model.votes import Votes
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.votes import Votes
+from ansible_collections.pve.mobility.plugins.module_utils.model.ha.ha_config import HaRule
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.plan import rounds_of
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Pinned
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.proof import verify_plan

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.errors import Invalid
+from ansible_collections.pve.mobility.plugins.module_utils.common.errors import Invalid
 from ansible_collections.pve.mobility.plugins.plugin_utils.versions_file import (
     as_text,
     read_versions_file,

@@ -18,7 +18,11 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Conflict, MaybeSent, Unsupported
 from ansible_collections.pve.mobility.plugins.module_utils.api.read import cluster_time
-from ansible_collections.pve.mobility.plugins.module_utils.model.record import OwnerProcess, RecordedGuest, RecordOwner
+from ansible_collections.pve.mobility.plugins.module_utils.model.records.record import (
+    OwnerProcess,
+    RecordedGuest,
+    RecordOwner,
+)
 from ansible_collections.pve.mobility.plugins.module_utils.work import owner as owner_module
 from ansible_collections.pve.mobility.plugins.module_utils.work.owner import NotOwner, task_owner
 from ansible_collections.pve.mobility.plugins.module_utils.work.parent_pool import DEAD_S

@@ -18,11 +18,11 @@ from ...api.session import Session
 from ...checks.finding import Finding, Severity
 from ...checks.judge import move_kinds
 from ...checks.migration_network import INSECURE, block_if_unsure, check_kernel_was_asked, check_network_on_nodes
-from ...model import datacenter
-from ...model.datacenter import DatacenterChange, WantedOptions, parse_wanted_options
-from ...model.propstring import natural_sort_key
-from ...model.quantity import singular_or_plural
-from ...model.release import DATACENTER, Version, format_version
+from ...common.propstring import natural_sort_key
+from ...common.quantity import singular_or_plural
+from ...model.cluster import datacenter
+from ...model.cluster.datacenter import DatacenterChange, WantedOptions, parse_wanted_options
+from ...model.software.release import DATACENTER, Version, format_version
 from ..changes import file_diff, refuse_blocking, warnings_of
 from ..common_options import parse_accept
 from ..rights import read_rights, require_privileges

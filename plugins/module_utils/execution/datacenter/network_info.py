@@ -19,16 +19,16 @@ from ...api.session import Session
 from ...checks.finding import Finding, Severity
 from ...checks.links import PortSpeeds, check_link_minimums, check_unknown_links, link_of
 from ...checks.migration_network import MANY, NO_ADDRESS, UNPROVEN, NodeNetwork, check_network_on_nodes
-from ...model.cluster import Node
-from ...model.codec import serialize
-from ...model.datacenter import check_network
-from ...model.history import ObservedMove, summarize_moves
-from ...model.network import corosync_links, parse_interfaces, parse_pending_network
-from ...model.node_facts import NodeFacts
-from ...model.options import ClusterOptions, parse_cluster_options
-from ...model.propstring import natural_sort_key
+from ...common.codec import serialize
+from ...common.propstring import natural_sort_key
+from ...model.cluster.datacenter import check_network
+from ...model.cluster.history import ObservedMove, summarize_moves
+from ...model.cluster.node_facts import NodeFacts
+from ...model.cluster.options import ClusterOptions, parse_cluster_options
+from ...model.cluster.resources import Node
+from ...model.cluster.thresholds import Thresholds
+from ...model.network.interfaces import corosync_links, parse_interfaces, parse_pending_network
 from ...model.state import ClusterState
-from ...model.thresholds import Thresholds
 from ..locate import read_resources
 from ..rights import describe_hidden_parts, read_rights
 from ..snapshot.history import HistoryReading

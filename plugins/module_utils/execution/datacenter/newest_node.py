@@ -14,10 +14,10 @@ from dataclasses import dataclass, replace
 from ...api.errors import Blocked, Invalid, NodeUnreachable, NoQuorum, PermissionDenied, Unsupported
 from ...api.session import Session
 from ...checks.finding import Finding, Severity
-from ...model.ignoring import ignoring
-from ...model.propstring import natural_sort_key
-from ...model.quantity import format_short_list
-from ...model.release import (
+from ...common.ignoring import ignoring
+from ...common.propstring import natural_sort_key
+from ...common.quantity import format_short_list
+from ...model.software.release import (
     DATACENTER,
     NEWEST_KNOWN,
     STORAGE,

@@ -11,13 +11,13 @@ from typing import Any
 
 from ...api.errors import Conflict, MobilityError, PermissionDenied, TaskFailed
 from ...api.session import Session
-from ...model.codec import serialize
-from ...model.final_state import ClosingLook, casualties_of, describe_failed_guests
-from ...model.ignoring import ignoring
-from ...model.move import Mode
-from ...model.quantity import format_count
-from ...model.record import EMPTIED, RESTORED, RecordFlag
+from ...common.codec import serialize
+from ...common.ignoring import ignoring
+from ...common.quantity import format_count
+from ...model.moves.move import Mode
+from ...model.records.record import EMPTIED, RESTORED, RecordFlag
 from ...model.state import ClusterState
+from ...model.verdicts.final_state import ClosingLook, casualties_of, describe_failed_guests
 from ...planning.placement.plan import Fate
 from ...planning.placement.policy import Pinned
 from ...planning.placement.progress import MAINTENANCE, initial_guest_states

@@ -10,8 +10,8 @@ from dataclasses import dataclass, field
 from ...api.errors import MobilityError, TimedOut
 from ...api.session import Session
 from ...api.upid import Upid
-from ...model.cluster import Guest
-from ...model.ignoring import ignoring
+from ...common.ignoring import ignoring
+from ...model.cluster.resources import Guest
 from ...work.engine import wait
 from ...work.report import Row
 from ..move.follow import POLL, MoveFollower

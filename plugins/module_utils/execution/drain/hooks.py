@@ -13,11 +13,11 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from ...api.session import Session
-from ...model.cluster import Guest
-from ...model.codec import Malformed, deserialize, serialize
-from ...model.ignoring import log_ignored
-from ...model.notes import NoteKind
-from ...model.record import REMINDER, WorkRecord
+from ...common.codec import Malformed, deserialize, serialize
+from ...common.ignoring import log_ignored
+from ...model.cluster.resources import Guest
+from ...model.records.notes import NoteKind
+from ...model.records.record import REMINDER, WorkRecord
 from ...planning.guest_actions import ACTIONS, Owed, owed_with, owed_without
 from ...work.record import Records
 from ...work.report import Report

@@ -12,17 +12,17 @@ from ...api.errors import Blocked, Invalid
 from ...api.session import Session
 from ...checks.finding import Finding, Severity
 from ...checks.node_dependencies import stops_controller_finding
+from ...common.grouped import group_by_key
+from ...common.propstring import natural_sort_key
+from ...common.quantity import and_more, format_short_list
 from ...inputs.guests import select_guests
-from ...model.cluster import Guest
-from ...model.grouped import group_by_key
-from ...model.move import Mode
-from ...model.pending_undo import owed_starts
-from ...model.placement import Placement
-from ...model.propstring import natural_sort_key
-from ...model.quantity import and_more, format_short_list
-from ...model.record import cordoned_nodes, with_cordons
-from ...model.recovery import dead_node_remedy
+from ...model.cluster.resources import Guest
+from ...model.guests.placement import Placement
+from ...model.moves.move import Mode
+from ...model.records.record import cordoned_nodes, with_cordons
+from ...model.records.recovery import dead_node_remedy
 from ...model.state import ClusterState
+from ...model.verdicts.pending_undo import owed_starts
 from ...planning.drain import JudgedPlan, judge_drain
 from ...planning.placement.budgets import budget_problems
 from ...planning.placement.flooding import flooding_findings

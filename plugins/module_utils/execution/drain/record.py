@@ -13,12 +13,12 @@ from typing import Any
 
 from ...api.errors import Conflict, Invalid
 from ...api.session import Session
-from ...model.cluster import Guest
-from ...model.codec import Malformed, deserialize
-from ...model.guest_changes import merge_changes
-from ...model.ignoring import ignoring, log_ignored
-from ...model.move import changes_by_move
-from ...model.record import RESTORED, RecordedGuest, WorkRecord, merge_recorded_guests, printable_line
+from ...common.codec import Malformed, deserialize
+from ...common.ignoring import ignoring, log_ignored
+from ...model.cluster.resources import Guest
+from ...model.moves.move import changes_by_move
+from ...model.records.guest_changes import merge_changes
+from ...model.records.record import RESTORED, RecordedGuest, WorkRecord, merge_recorded_guests, printable_line
 from ...model.state import ClusterState
 from ...planning.placement.plan import How, Move, Plan
 from ...work.record import Lease, Records

@@ -16,10 +16,10 @@ from ...api.task_list import (
     MIGRATIONS,
     newest_tasks,
 )
-from ...model.cluster import Guest, Resources
-from ...model.placement import HOME
-from ...model.quantity import format_short_list
-from ...model.record import RESTORED, RULE_DISABLED, RecordFlag, WorkRecord
+from ...common.quantity import format_short_list
+from ...model.cluster.resources import Guest, Resources
+from ...model.guests.placement import HOME
+from ...model.records.record import RESTORED, RULE_DISABLED, RecordFlag, WorkRecord
 from ...planning.placement.plan import Plan
 from ...planning.placement.relaxing import members_sharing_a_node
 from ...planning.upgrade.planner import plan_return

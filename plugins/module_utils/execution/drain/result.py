@@ -10,9 +10,9 @@ from pathlib import Path
 from typing import Any
 
 from ...api.session import Session
-from ...model.codec import serialize
-from ...model.final_state import casualties_of
-from ...model.quantity import format_count, format_duration, format_short_list
+from ...common.codec import serialize
+from ...common.quantity import format_count, format_duration, format_short_list
+from ...model.verdicts.final_state import casualties_of
 from ...planning.guest_actions import guest_actions_of_step, guest_rows
 from ...planning.placement.plan import Move, Plan, Step, parse_plan
 from ...planning.placement.progress import DONE, FAILED, MAINTENANCE, SYNCING, cause

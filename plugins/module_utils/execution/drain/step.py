@@ -8,8 +8,8 @@ from contextlib import closing
 from dataclasses import replace
 
 from ...checks.pinned import STAYING_IS_SHORTER
-from ...model.codec import serialize
-from ...model.propstring import natural_sort_key
+from ...common.codec import serialize
+from ...common.propstring import natural_sort_key
 from ...planning.drain import plan_drain
 from ...planning.placement.plan import Fate, Move
 from ...planning.placement.progress import FAILED, MAINTENANCE

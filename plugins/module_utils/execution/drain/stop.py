@@ -11,11 +11,11 @@ from dataclasses import dataclass, field
 
 from ...api.errors import MaybeSent, MobilityError, TransientError
 from ...api.session import Session
-from ...model.cluster import Guest
-from ...model.condition import Condition
-from ...model.ignoring import ignoring
-from ...model.record import merge_recorded_guests
-from ...model.startup import Startup, parse_startup, start_groups
+from ...common.ignoring import ignoring
+from ...model.cluster.condition import Condition
+from ...model.cluster.resources import Guest
+from ...model.guests.startup import Startup, parse_startup, start_groups
+from ...model.records.record import merge_recorded_guests
 from ...planning.placement.budgets import budgets_of
 from ...planning.placement.plan import Fate
 from ...work.engine import WaitNotice

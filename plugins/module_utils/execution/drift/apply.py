@@ -13,8 +13,8 @@ from ...api.errors import Blocked, PermissionDenied, TaskFailed
 from ...api.session import Session
 from ...checks.judge import disk_kinds, move_kinds
 from ...checks.links import PortSpeeds
-from ...model.final_state import describe_failed_guests
-from ...model.quantity import and_more, format_count, format_duration, format_size
+from ...common.quantity import and_more, format_count, format_duration, format_size
+from ...model.verdicts.final_state import describe_failed_guests
 from ...planning.drift.found import DRIFTED, OK, Item
 from ...work.record import Records
 from ...work.report import Report

@@ -12,10 +12,10 @@ from ...api.session import Session
 from ...checks.links import PortSpeeds
 from ...checks.placement import check_rules_known_to_ha
 from ...checks.scope import Scope
-from ...model.codec import serialize
-from ...model.ha_placement import as_ha_rules
-from ...model.placement import Placement
-from ...model.quantity import format_count, format_short_list
+from ...common.codec import serialize
+from ...common.quantity import format_count, format_short_list
+from ...model.guests.placement import Placement
+from ...model.verdicts.ha_placement import as_ha_rules
 from ...planning.drift.found import DRIFTED, NETWORK, NO_NAMES, OK, PLACEMENT, REPLICAS, STORAGES, UNKNOWN, Item
 from ...planning.drift.ha_placement import ha_rule_items, ha_warnings
 from ...planning.drift.network import link_items, network_items

@@ -10,9 +10,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ...model.quantity import format_short_list
-from ...model.record import HELD, RecordFlag, WorkRecord
-from ...model.replication import ReplicationJob
+from ...common.quantity import format_short_list
+from ...model.records.record import HELD, RecordFlag, WorkRecord
+from ...model.replication.jobs import ReplicationJob
 from ...planning.drift.found import FoundCluster
 
 KIND = "apply"

@@ -10,10 +10,10 @@ from typing import Any
 
 from ...api import read
 from ...api.errors import Conflict, MobilityError, TimedOut
-from ...model.cluster import Guest, Resources
-from ...model.final_state import GuestStart
-from ...model.move import Mode
-from ...model.record import RecordFlag
+from ...model.cluster.resources import Guest, Resources
+from ...model.moves.move import Mode
+from ...model.records.record import RecordFlag
+from ...model.verdicts.final_state import GuestStart
 from ...planning.drift.storages import GuestOnStorage
 from ...planning.replication.replica_set import JobChange, Settings
 from ...work.engine import wait

@@ -12,12 +12,12 @@ from typing import Any
 from ...api.errors import Blocked, Conflict
 from ...checks.disks import REPLICA_LOST, SAME, SNAPSHOTS_STAY
 from ...checks.storage_loss import NAMED
-from ...model.disk_move import DiskMove
-from ...model.quantity import format_short_list, format_size, join_with_and
-from ...model.record import RecordFlag
-from ...model.storage_types import ZFS
-from ...model.zfs_space import SpaceNeed
-from ...model.zfs_storage import ZfsDefinition
+from ...common.quantity import format_short_list, format_size, join_with_and
+from ...model.moves.disk_move import DiskMove
+from ...model.records.record import RecordFlag
+from ...model.storage.storage_types import ZFS
+from ...model.storage.zfs_storage import ZfsDefinition
+from ...model.zfs.zfs_space import SpaceNeed
 from ...planning.drift.found import STORAGES, FoundCluster
 from ...planning.drift.storages import GuestOnStorage, future_row, guests_leaving_storage, unread_guests
 from ..changes import warnings_of

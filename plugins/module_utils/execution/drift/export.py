@@ -9,9 +9,9 @@ from typing import Any
 
 from ...api.errors import Conflict, PermissionDenied
 from ...api.session import Session
-from ...model.known_guests import identities_text
-from ...model.pending_undo import owed_settings
-from ...model.recovery import holding_recovery_node
+from ...model.guests.known_guests import identities_text
+from ...model.records.recovery import holding_recovery_node
+from ...model.verdicts.pending_undo import owed_settings
 from ...planning.drift.export import export_sections
 from ...planning.drift.found import FoundCluster
 from ...planning.drift.text import file_text

@@ -9,11 +9,11 @@ from functools import partial
 from typing import Any
 
 from ...api.errors import Blocked, Conflict, MaybeSent, TaskFailed, Unsupported
-from ...model.ha_config import NODES, HaRule
-from ...model.ha_placement import as_ha_rules, find_ha_rule, has_equivalent_ha_rule
-from ...model.ignoring import ignoring
-from ...model.placement import PlacementRule
+from ...common.ignoring import ignoring
+from ...model.guests.placement import PlacementRule
+from ...model.ha.ha_config import NODES, HaRule
 from ...model.state import ClusterState
+from ...model.verdicts.ha_placement import as_ha_rules, find_ha_rule, has_equivalent_ha_rule
 from ...planning.drift.found import PLACEMENT, FoundCluster
 from ...planning.drift.ha_placement import describe_ha_rule, ha_rule_refusal, ha_rule_refusals, ha_warnings
 from ...planning.drift.placement import rule_holds, rule_holds_now

@@ -8,8 +8,8 @@ from collections.abc import Mapping, Sequence
 from functools import partial
 
 from ...api.errors import Conflict
+from ...common.quantity import join_with_and
 from ...compat.ha_groups import create_groups
-from ...model.quantity import join_with_and
 from ...planning.drift.found import REPLICAS
 from ...planning.replication.ha_rules import HaJudgement, plan_replica_ha_rules
 from ..replication import policy

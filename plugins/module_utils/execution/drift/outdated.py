@@ -9,12 +9,12 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from ...common.quantity import format_short_list
+from ...common.spelling import match_ignoring_case
 from ...inputs.values import names_in
-from ...model.cluster import Resources
-from ...model.identity import Identity, Occupants
-from ...model.known_guests import Roster, parse_identities, parse_known_guests
-from ...model.quantity import format_short_list
-from ...model.spelling import match_ignoring_case
+from ...model.cluster.resources import Resources
+from ...model.guests.identity import Identity, Occupants
+from ...model.guests.known_guests import Roster, parse_identities, parse_known_guests
 from ...planning.drift.export import exported_rule_name
 
 Rule = dict[str, Any]

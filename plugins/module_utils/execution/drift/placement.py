@@ -11,14 +11,14 @@ from typing import Any
 
 from ...api.errors import Blocked, Conflict
 from ...checks.finding import Finding
-from ...model.cluster import Guest
-from ...model.final_state import GuestStart
-from ...model.ha import MOVING
-from ...model.move import Mode
-from ...model.placement import PlacementRule
-from ...model.quantity import format_short_clauses, format_short_list, join_with_and, singular_or_plural
-from ...model.record import paused_guests
+from ...common.quantity import format_short_clauses, format_short_list, join_with_and, singular_or_plural
+from ...model.cluster.resources import Guest
+from ...model.guests.placement import PlacementRule
+from ...model.ha.manager import MOVING
+from ...model.moves.move import Mode
+from ...model.records.record import paused_guests
 from ...model.state import ClusterState
+from ...model.verdicts.final_state import GuestStart
 from ...planning.drift.found import PLACEMENT
 from ...planning.drift.ha_placement import describe_ha_rule, ha_rules_concerning
 from ...planning.drift.placement import rule_holds

@@ -10,8 +10,8 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import replace
 from functools import partial
 
-from ...model.codec import serialize
-from ...model.record import paused_guests
+from ...common.codec import serialize
+from ...model.records.record import paused_guests
 from ...model.state import ClusterState
 from ...planning.drift.found import FoundCluster
 from ...planning.drift.placement import rule_holds

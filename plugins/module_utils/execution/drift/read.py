@@ -15,10 +15,10 @@ from typing import Any
 from ...api.errors import NoQuorum, PermissionDenied
 from ...api.read import datacenter_options
 from ...api.session import Session
-from ...model.cluster import Resources
-from ...model.replica import judge_replica
+from ...model.cluster.resources import Resources
 from ...model.state import ClusterState
-from ...model.storage_types import ZFS
+from ...model.storage.storage_types import ZFS
+from ...model.verdicts.replica import judge_replica
 from ...planning.drift.found import NETWORK, PLACEMENT, REPLICAS, STORAGES, FoundCluster
 from ...planning.drift.replicas import Rules, compare_replicas, jobs_that_should_work
 from ...work.record import Records

@@ -10,9 +10,9 @@ from typing import Any
 
 from ...api.errors import MaybeSent, TaskFailed
 from ...api.session import Session
-from ...model.cluster import Guest
-from ...model.ignoring import ignoring
-from ...model.propstring import parse_properties
+from ...common.ignoring import ignoring
+from ...common.propstring import parse_properties
+from ...model.cluster.resources import Guest
 from ...planning.drift.found import STORAGES
 from ..locate import find_guest, read_resources
 from ..rights import read_rights, require_privileges

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from functools import partial
 
 from ...api.errors import TaskFailed
-from ...model.replication import ReplicationJob
+from ...model.replication.jobs import ReplicationJob
 from ...planning.drift.found import REPLICAS
 from ...planning.drift.replicas import is_lost
 from ...planning.placement.estimate import Rates

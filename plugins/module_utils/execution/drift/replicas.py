@@ -15,10 +15,10 @@ from ...api.replication_log import read_failure
 from ...checks.effects import REPLICA_GOES
 from ...checks.replica_loss import ReplicaLoss
 from ...checks.replication_jobs import NO_BASE
-from ...model.grouped import group_by_key
-from ...model.quantity import format_short_list, join_with_and
-from ...model.record import paused_guests
-from ...model.replication import ReplicationJob
+from ...common.grouped import group_by_key
+from ...common.quantity import format_short_list, join_with_and
+from ...model.records.record import paused_guests
+from ...model.replication.jobs import ReplicationJob
 from ...model.state import ClusterState
 from ...planning.drift.found import REPLICAS, FoundCluster
 from ...planning.drift.predicted_state import with_replicas

@@ -11,16 +11,16 @@ from typing import Any
 
 from ...api.errors import Invalid
 from ...api.session import Session
+from ...common.propstring import parse_list
+from ...common.spelling import match_ignoring_case, suggest_name
 from ...inputs.guests import GuestIndex, parse_guests
 from ...inputs.placement import build_placement
-from ...model.cluster import Resources
-from ...model.ha_placement import guests_in_ha_rules
-from ...model.known_guests import NOBODY, GoneGuest, Roster, Selection
-from ...model.placement import PlacementRule, WantedRule
-from ...model.propstring import parse_list
-from ...model.schedule import parse_schedule
-from ...model.spelling import match_ignoring_case, suggest_name
-from ...model.zfs_storage import ZfsDefinition
+from ...model.cluster.resources import Resources
+from ...model.guests.known_guests import NOBODY, GoneGuest, Roster, Selection
+from ...model.guests.placement import PlacementRule, WantedRule
+from ...model.replication.schedule import parse_schedule
+from ...model.storage.zfs_storage import ZfsDefinition
+from ...model.verdicts.ha_placement import guests_in_ha_rules
 from ...planning.drift.found import DRIFTED, PLACEMENT, REPLICAS, FoundCluster, Item
 from ...planning.drift.narrowing import may_remove_nodes
 from ...planning.drift.network import networks_in

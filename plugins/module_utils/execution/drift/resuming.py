@@ -10,11 +10,11 @@ from functools import partial
 
 from ...api import read
 from ...api.errors import Blocked
-from ...model.cluster import Guest
-from ...model.grouped import group_by_key
-from ...model.quantity import join_with_and
-from ...model.record import RecordFlag
-from ...model.recovery import holding_recovery_node
+from ...common.grouped import group_by_key
+from ...common.quantity import join_with_and
+from ...model.cluster.resources import Guest
+from ...model.records.record import RecordFlag
+from ...model.records.recovery import holding_recovery_node
 from ...planning.drift.found import REPLICAS, STORAGES
 from ...planning.replication.replica_set import JobChange
 from ..guest.stopped import start_stopped

@@ -12,10 +12,10 @@ from typing import Any, TypeVar
 from ...api.errors import Blocked, Invalid, MobilityError, TransientError
 from ...api.session import Session
 from ...checks.disks import SNAPSHOTS_STAY
+from ...common.ignoring import ignoring
+from ...common.spelling import suggest_name
 from ...inputs.values import names_in
-from ...model.final_state import GuestStart
-from ...model.ignoring import ignoring
-from ...model.spelling import suggest_name
+from ...model.verdicts.final_state import GuestStart
 from ...planning.placement.policy import Policy
 from ...work.owner import NotOwner
 from ...work.record import Lease, Records

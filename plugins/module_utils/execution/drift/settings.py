@@ -10,10 +10,10 @@ from functools import partial
 from typing import Any
 
 from ...api.errors import Conflict
-from ...model.propstring import parse_list
-from ...model.quantity import join_with_and
-from ...model.storage import parse_bwlimits
-from ...model.zfs_storage import Fixed, StorageChange, ZfsDefinition, plan_storage_change
+from ...common.propstring import parse_list
+from ...common.quantity import join_with_and
+from ...model.storage.storages import parse_bwlimits
+from ...model.storage.zfs_storage import Fixed, StorageChange, ZfsDefinition, plan_storage_change
 from ...planning.drift.found import NETWORK, STORAGES
 from ...planning.drift.network import Options, as_wanted_options, differing_options, flat_migration_options
 from ...planning.drift.storages import describe_storage_change, unlisted_storages

@@ -9,13 +9,13 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
+from ...common.grouped import group_by_key
 from ...inputs.guests import GuestIndex, parse_guests
-from ...model.cluster import Guest
-from ...model.grouped import group_by_key
-from ...model.ha_config import HaRule
-from ...model.ha_placement import as_ha_rules, has_equivalent_ha_rule, rule_id
-from ...model.known_guests import format_known_guests
-from ...model.zfs_storage import Fixed, plan_storage_change
+from ...model.cluster.resources import Guest
+from ...model.guests.known_guests import format_known_guests
+from ...model.ha.ha_config import HaRule
+from ...model.storage.zfs_storage import Fixed, plan_storage_change
+from ...model.verdicts.ha_placement import as_ha_rules, has_equivalent_ha_rule, rule_id
 from ...planning.drift.export import exported_rule_name, selector_notes
 from ...planning.drift.network import differing_options
 from ...planning.drift.placement import rule_holds

@@ -9,17 +9,17 @@ from dataclasses import dataclass
 from typing import Any
 
 from ...api.errors import Invalid
+from ...common.quantity import parse_rate_kib, parse_rate_mb
+from ...common.spelling import suggest_name
 from ...inputs.placement import parse_placement
 from ...inputs.values import names_in, options_in, yes_or_no
-from ...model.datacenter import PROPERTIES, check_network
-from ...model.identity import Identity
-from ...model.known_guests import KnownGuests, parse_identities, parse_known_guests
-from ...model.placement import WantedRule
-from ...model.quantity import parse_rate_kib, parse_rate_mb
-from ...model.schedule import DEFAULT
-from ...model.spelling import suggest_name
-from ...model.thresholds import Thresholds
-from ...model.zfs_storage import ZfsDefinition
+from ...model.cluster.datacenter import PROPERTIES, check_network
+from ...model.cluster.thresholds import Thresholds
+from ...model.guests.identity import Identity
+from ...model.guests.known_guests import KnownGuests, parse_identities, parse_known_guests
+from ...model.guests.placement import WantedRule
+from ...model.replication.schedule import DEFAULT
+from ...model.storage.zfs_storage import ZfsDefinition
 from ...planning.drift.network import KEYS, NETWORKS, Options
 from ..storage.zfs_standard import absent_storages, parse_standards
 

@@ -16,9 +16,9 @@ from ...api.task_list import (
 )
 from ...api.tasks import TaskLog
 from ...api.upid import Upid
-from ...model.condition import Condition
-from ...model.ignoring import log_ignored
-from ...model.quantity import format_duration, format_short_list
+from ...common.ignoring import log_ignored
+from ...common.quantity import format_duration, format_short_list
+from ...model.cluster.condition import Condition
 from ...work.engine import WaitNotice
 from ..locate import LIST_LAG_S
 from ..move.in_progress import SHUTDOWN, read_target

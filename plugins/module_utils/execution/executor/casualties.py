@@ -13,11 +13,11 @@ from dataclasses import dataclass, field
 from ...api.errors import ApiError
 from ...checks.condition import MOST_DEATHS, live_moves_kill_finding
 from ...checks.finding import Finding
-from ...model.condition import Condition
-from ...model.final_state import End
-from ...model.grouped import group_by_key
-from ...model.ignoring import ignoring
-from ...model.move import Mode
+from ...common.grouped import group_by_key
+from ...common.ignoring import ignoring
+from ...model.cluster.condition import Condition
+from ...model.moves.move import Mode
+from ...model.verdicts.final_state import End
 from ...planning.placement.progress import DrainMove
 from ..guest.closing import take_closing_look
 from ..guest.restarts import find_restarted_vms

@@ -9,10 +9,10 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 
 from ...api.errors import Blocked, Conflict
-from ...model.cluster import Guest
-from ...model.in_flight import MovesInFlight
-from ...model.move import Mode
-from ...model.quantity import and_more
+from ...common.quantity import and_more
+from ...model.cluster.resources import Guest
+from ...model.moves.in_flight import MovesInFlight
+from ...model.moves.move import Mode
 from ...planning.placement.policy import Pinned
 from ...work.claims import Claims
 from ..move.admission import MustWait, claim_of, wait_for_partners, wait_if_space_is_unsure, waiting_if_others_block

@@ -23,11 +23,11 @@ from ...api.task_list import (
 )
 from ...api.upid import Upid
 from ...checks.condition import MOST_DEATHS, live_moves_kill_finding
-from ...model.cluster import Guest
-from ...model.final_state import GuestStart, moved_live_at
-from ...model.ha import Service
-from ...model.ignoring import ignoring
-from ...model.move_failure import explain_move, find_symptom
+from ...common.ignoring import ignoring
+from ...model.cluster.move_failure import explain_move, find_symptom
+from ...model.cluster.resources import Guest
+from ...model.ha.manager import Service
+from ...model.verdicts.final_state import GuestStart, moved_live_at
 from ...planning.placement.progress import SAME_FAILURES, cause
 from ...work.engine import WorkGroup
 from ...work.report import Report

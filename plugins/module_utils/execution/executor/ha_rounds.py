@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from ...model.ha import MOVING, HaStatus
+from ...model.ha.manager import MOVING, HaStatus
 
 ROUND = 10.0
 SOONEST = 6.0

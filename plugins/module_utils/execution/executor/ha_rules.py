@@ -9,11 +9,11 @@ from collections.abc import Callable, Collection, Iterable
 from ...api import read
 from ...api.errors import MaybeSent, TaskFailed
 from ...api.session import Session
-from ...model.cluster import Guest
-from ...model.ha_config import HaRule
-from ...model.ignoring import ignoring
-from ...model.quantity import format_short_list
-from ...model.record import RULE_DISABLED, RecordFlag, WorkRecord
+from ...common.ignoring import ignoring
+from ...common.quantity import format_short_list
+from ...model.cluster.resources import Guest
+from ...model.ha.ha_config import HaRule
+from ...model.records.record import RULE_DISABLED, RecordFlag, WorkRecord
 from ...planning.placement.plan import Move
 from ...planning.placement.relaxing import members_sharing_a_node
 from ...work.record import Lease

@@ -23,12 +23,12 @@ from ...api.errors import (
     TimedOut,
 )
 from ...api.session import Session
-from ...model.final_state import casualties_of, describe_failed_guests
-from ...model.ha import Service, sees_quorum
-from ...model.ignoring import ignoring
-from ...model.maintenance import Maintenance, parse_maintenance
-from ...model.release import MAINTENANCE_API, parse_version
-from ...model.spelling import unknown_node_message
+from ...common.ignoring import ignoring
+from ...common.spelling import unknown_node_message
+from ...model.ha.maintenance import Maintenance, parse_maintenance
+from ...model.ha.manager import Service, sees_quorum
+from ...model.software.release import MAINTENANCE_API, parse_version
+from ...model.verdicts.final_state import casualties_of, describe_failed_guests
 from ...work.engine import wait
 from ...work.report import SILENT, Report
 from ..guest.closing import close_run

@@ -21,8 +21,8 @@ from ...api.errors import ApiError
 from ...api.progress import Phase
 from ...api.session import Session
 from ...api.upid import Upid
-from ...model.ignoring import log_ignored
-from ...model.move import Mode
+from ...common.ignoring import log_ignored
+from ...model.moves.move import Mode
 from ...planning.placement.estimate import Rates
 from ...planning.placement.plan import ParallelLimits
 from ...planning.placement.progress import DrainMove

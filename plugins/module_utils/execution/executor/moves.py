@@ -16,12 +16,12 @@ from ...api import read
 from ...api.errors import Blocked, Conflict, Locked, MobilityError, NotFound, TaskFailed, TimedOut, TransientError
 from ...api.session import Session
 from ...checks.condition import LIVE_MOVES_KILL, stranded_finding
-from ...model.cluster import Guest
-from ...model.condition import Condition
-from ...model.guest_changes import merge_changes
-from ...model.move import Mode, MoveFacts
-from ...model.quantity import format_count
-from ...model.record import RecordedGuest, merge_recorded_guests
+from ...common.quantity import format_count
+from ...model.cluster.condition import Condition
+from ...model.cluster.resources import Guest
+from ...model.moves.move import Mode, MoveFacts
+from ...model.records.guest_changes import merge_changes
+from ...model.records.record import RecordedGuest, merge_recorded_guests
 from ...planning.placement.plan import ParallelLimits
 from ...planning.placement.progress import ALONG, DONE, FAILED, MOVING, SAME_FAILURES, WAITING, DrainMove, cause
 from ...work.engine import WaitNotice, WorkGroup

@@ -22,10 +22,10 @@ from ...api.task_list import (
     newest_tasks,
 )
 from ...api.upid import Upid
-from ...model.cluster import Guest
-from ...model.condition import Condition
-from ...model.ha import MOVING as HA_MOVING
-from ...model.ignoring import log_ignored
+from ...common.ignoring import log_ignored
+from ...model.cluster.condition import Condition
+from ...model.cluster.resources import Guest
+from ...model.ha.manager import MOVING as HA_MOVING
 
 LOOK_EVERY = 10.0
 RECENT = 60

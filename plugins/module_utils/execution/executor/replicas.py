@@ -10,9 +10,9 @@ from dataclasses import dataclass, field
 from ...api import read
 from ...api.errors import ApiError, TaskFailed, TransientError
 from ...api.session import Session
-from ...model.codec import deserialize, serialize
-from ...model.ignoring import log_ignored
-from ...model.replication import ReplicationJob
+from ...common.codec import deserialize, serialize
+from ...common.ignoring import log_ignored
+from ...model.replication.jobs import ReplicationJob
 from ...planning.placement.progress import SYNCING, WAITING, DrainMove
 from ..move import sync
 from ..move.request import MoveRequest

@@ -12,10 +12,10 @@ from typing import Any
 from ...api.errors import MobilityError, TaskFailed, TimedOut, TransientError
 from ...api.session import Session
 from ...checks.finding import Finding
-from ...model.cluster import Guest, Resources
-from ...model.final_state import End, GuestEnd, GuestStart, describe_failed_guests, start_instructions
-from ...model.move import Mode, default_move_mode
+from ...model.cluster.resources import Guest, Resources
+from ...model.moves.move import Mode, default_move_mode
 from ...model.state import ClusterState
+from ...model.verdicts.final_state import End, GuestEnd, GuestStart, describe_failed_guests, start_instructions
 from ...planning.placement.flooding import flooding_findings
 from ...planning.placement.moves import judge_cluster_scope
 from ...planning.placement.plan import Plan

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from ...api.errors import Invalid
-from ...model.codec import deserialize
+from ...common.codec import deserialize
 from ...planning.placement.plan import How, Move, Plan, Stay, Step, parse_plan
 from ...planning.placement.progress import ALONG, DONE, FAILED, MAINTENANCE, WAITING, DrainMove
 from .journal import ADVICE, VERSION, Journal

@@ -7,8 +7,8 @@ from __future__ import annotations
 from collections.abc import Collection
 from dataclasses import dataclass, field
 
-from ...model.move import Mode
-from ...model.old_code import QEMU_PACKAGE
+from ...model.moves.move import Mode
+from ...model.software.old_code import QEMU_PACKAGE
 from ...planning.placement.progress import MOVING, DrainMove
 from .state import RunState
 from .view import ClusterView

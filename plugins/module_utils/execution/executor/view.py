@@ -11,9 +11,9 @@ from dataclasses import dataclass, field, replace
 from ...api.read import cluster_time
 from ...api.session import Session
 from ...checks.tasks import after_temporary_tasks
-from ...model.cluster import Guest, Node, Resources
-from ...model.in_flight import MovesInFlight
-from ...model.record import cordoned_nodes, summarize_unfinished_work, with_cordons
+from ...model.cluster.resources import Guest, Node, Resources
+from ...model.moves.in_flight import MovesInFlight
+from ...model.records.record import cordoned_nodes, summarize_unfinished_work, with_cordons
 from ...model.state import ClusterState
 from ...planning.placement.policy import Policy
 from ...work.record import Records

@@ -8,10 +8,10 @@ from dataclasses import dataclass, replace
 from functools import partial
 
 from ...api.session import Session
-from ...model.backup import guest_type_of_backup, match_copy_to_guest
-from ...model.grouped import group_by_key
-from ...model.guest_config import GuestConfig, parse_guest_config, values_at_start
-from ...model.identity import Sameness, compare_identities
+from ...common.grouped import group_by_key
+from ...model.guests.backup import guest_type_of_backup, match_copy_to_guest
+from ...model.guests.guest_config import GuestConfig, parse_guest_config, values_at_start
+from ...model.guests.identity import Sameness, compare_identities
 from ...model.state import ClusterState
 from ..guest.identity import read_deletions, read_restores
 from ..snapshot.reader import Reader

@@ -13,11 +13,11 @@ from ...api import read
 from ...api.errors import Invalid, MobilityError
 from ...api.read import cluster_time
 from ...api.session import Session
+from ...common.quantity import format_count, format_duration, format_short_list, format_size, singular_or_plural
 from ...inputs.guests import single_guests
-from ...model.cluster import Guest, Resources
-from ...model.quantity import format_count, format_duration, format_short_list, format_size, singular_or_plural
-from ...model.storage import Storage
-from ...model.thresholds import Thresholds
+from ...model.cluster.resources import Guest, Resources
+from ...model.cluster.thresholds import Thresholds
+from ...model.storage.storages import Storage
 from ...planning.failover.drill import DrillGuest, clone_lifetimes, plan_drill_guest, worst_age
 from ...work.engine import WorkGroup, poll_until_over
 from ...work.report import Report, Row, label_of

@@ -12,10 +12,10 @@ from typing import Any
 from ...api import read
 from ...api.errors import ApiError, Conflict, MobilityError, NotFound, TaskFailed
 from ...api.session import Session
-from ...model.boot import SYSTEM_READS, found_no_system
-from ...model.cluster import Guest
-from ...model.ignoring import log_ignored
-from ...model.replication import ReplicationJob
+from ...common.ignoring import log_ignored
+from ...model.cluster.resources import Guest
+from ...model.guests.boot import SYSTEM_READS, found_no_system
+from ...model.replication.jobs import ReplicationJob
 from ...planning.failover.drill import DrillGuest
 from ...planning.placement.grade import nodes_with_worse_copy
 from ...work.report import Report

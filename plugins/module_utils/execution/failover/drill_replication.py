@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from ...api import read
 from ...api.errors import MobilityError, NotFound
 from ...api.replication_log import read_failure
-from ...model.cluster import Guest
-from ...model.replication import ReplicationJob
+from ...model.cluster.resources import Guest
+from ...model.replication.jobs import ReplicationJob
 from ...work.steps import Steps
 from ..guest.start import POLL
 from .drill_steps import Site

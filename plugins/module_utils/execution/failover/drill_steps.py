@@ -12,7 +12,7 @@ import shlex
 from dataclasses import dataclass
 
 from ...api.errors import ApiError, NotFound, TaskFailed
-from ...model.ignoring import log_ignored
+from ...common.ignoring import log_ignored
 from ...planning.failover.drill import drill_guest_marker
 from ...work.steps import ClusterSteps, Steps
 from ..guest.start import POLL

@@ -15,14 +15,14 @@ from typing import Any
 from ...api.errors import Invalid
 from ...api.session import Session
 from ...checks.receivers import waiting_receivers
-from ...model.cluster import Resources
-from ...model.grouped import group_by_key
-from ...model.guest_config import parse_guest_config
-from ...model.mapped_devices import wanted_device_counts
-from ...model.quantity import format_count, format_duration, format_short_list
-from ...model.recovery import holding_recovery_node
+from ...common.grouped import group_by_key
+from ...common.quantity import format_count, format_duration, format_short_list
+from ...model.cluster.resources import Resources
+from ...model.guests.guest_config import parse_guest_config
+from ...model.moves.mapped_devices import wanted_device_counts
+from ...model.records.recovery import holding_recovery_node
 from ...model.state import ClusterState
-from ...model.streams import reported_receivers
+from ...model.zfs.streams import reported_receivers
 from ...planning.failover.copies import Starts
 from ...planning.failover.loss import Copy, Demands, Outlook, Outlooks, reported_datasets
 from ...planning.replication.freshness import AgeLimits

@@ -10,8 +10,8 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from ...api.errors import ApiError, MobilityError, PermissionDenied, TaskFailed
-from ...model.boot import boot_problem, disk_counter, found_no_system
-from ...model.ignoring import ignoring, log_ignored
+from ...common.ignoring import ignoring, log_ignored
+from ...model.guests.boot import boot_problem, disk_counter, found_no_system
 from ...work.steps import ClusterSteps, Steps
 from .find import locate_with_status
 from .start import POLL, start_guest

@@ -10,13 +10,13 @@ from dataclasses import replace
 from ...api import read
 from ...api.errors import ApiError, Locked, MobilityError, PermissionDenied, TransientError
 from ...api.session import Session
-from ...model.cluster import Guest, Resources
-from ...model.guest_changes import GuestChanges
-from ...model.guest_config import GuestConfig
-from ...model.ha import MOVING
-from ...model.ignoring import log_ignored
-from ...model.quantity import join_with_and
-from ...model.record import WorkRecord
+from ...common.ignoring import log_ignored
+from ...common.quantity import join_with_and
+from ...model.cluster.resources import Guest, Resources
+from ...model.guests.guest_config import GuestConfig
+from ...model.ha.manager import MOVING
+from ...model.records.guest_changes import GuestChanges
+from ...model.records.record import WorkRecord
 from ...work.owner import NotOwner
 from ...work.record import Lease
 from ...work.report import Report

@@ -16,9 +16,12 @@ from typing import Any
 from ...api import read
 from ...api.errors import ApiError, MobilityError, TaskFailed
 from ...api.session import Session
-from ...model.cluster import Guest, Resources
-from ...model.condition import Condition, guest_status
-from ...model.final_state import (
+from ...common.grouped import group_by_key
+from ...common.ignoring import ignoring
+from ...model.cluster.condition import Condition, guest_status
+from ...model.cluster.resources import Guest, Resources
+from ...model.ha.manager import MAY_START, MOVING
+from ...model.verdicts.final_state import (
     HALTED_IN_BACKUP,
     ClosingLook,
     GuestEnd,
@@ -27,9 +30,6 @@ from ...model.final_state import (
     moved_live_at,
     start_instructions,
 )
-from ...model.grouped import group_by_key
-from ...model.ha import MAY_START, MOVING
-from ...model.ignoring import ignoring
 from ...work.record import Records
 from ..locate import read_resources
 from .down_note import note_failed_guests

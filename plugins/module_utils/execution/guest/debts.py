@@ -11,11 +11,12 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from ...api.session import Session
-from ...model import pending_undo, recovery
-from ...model.cluster import Guest, Resources
-from ...model.guest_config import GuestConfig
-from ...model.identity import Identity, Occupants, Sameness, parse_marks
-from ...model.record import RecordedGuest, WorkRecord
+from ...model.cluster.resources import Guest, Resources
+from ...model.guests.guest_config import GuestConfig
+from ...model.guests.identity import Identity, Occupants, Sameness, parse_marks
+from ...model.records import recovery
+from ...model.records.record import RecordedGuest, WorkRecord
+from ...model.verdicts import pending_undo
 from ...work.record import Lease, Records
 from ..locate import read_resources
 from .identity import read_occupants

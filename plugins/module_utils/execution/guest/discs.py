@@ -11,11 +11,11 @@ from typing import Any
 from ...api import read
 from ...api.errors import Locked, MaybeSent, TaskFailed
 from ...api.session import Session
-from ...model.cluster import Guest
-from ...model.discs import EMPTY, drives_in_use, why_disc_stays
-from ...model.disk import DiskKind
-from ...model.guest_config import GuestConfig, parse_guest_config
-from ...model.ignoring import ignoring
+from ...common.ignoring import ignoring
+from ...model.cluster.resources import Guest
+from ...model.guests.guest_config import GuestConfig, parse_guest_config
+from ...model.moves.discs import EMPTY, drives_in_use, why_disc_stays
+from ...model.storage.disk import DiskKind
 
 
 def take_out(session: Session, guest: Guest, discs: Mapping[str, str]) -> None:

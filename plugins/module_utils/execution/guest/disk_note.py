@@ -15,10 +15,10 @@ from ...api.task_list import (
     TaskList,
     guest_history,
 )
-from ...model.cluster import Guest, Resources
-from ...model.ignoring import ignoring
-from ...model.notes import NoteKind
-from ...model.record import REMINDER, RecordedGuest, WorkRecord
+from ...common.ignoring import ignoring
+from ...model.cluster.resources import Guest, Resources
+from ...model.records.notes import NoteKind
+from ...model.records.record import REMINDER, RecordedGuest, WorkRecord
 from ...work.record import Lease, Records
 
 SHUTDOWNS = ("vzshutdown", "qmshutdown", "hashutdown", "hastop")

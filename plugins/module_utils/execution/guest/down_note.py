@@ -14,12 +14,12 @@ from ...api.task_list import (
     STOPS,
     guest_history,
 )
-from ...model.cluster import Guest, Resources
-from ...model.condition import Condition
-from ...model.final_state import PAUSED_ON_REQUEST, GuestEnd
-from ...model.ignoring import ignoring
-from ...model.notes import NoteKind
-from ...model.record import REMINDER, RecordedGuest, WorkRecord, merge_recorded_guests
+from ...common.ignoring import ignoring
+from ...model.cluster.condition import Condition
+from ...model.cluster.resources import Guest, Resources
+from ...model.records.notes import NoteKind
+from ...model.records.record import REMINDER, RecordedGuest, WorkRecord, merge_recorded_guests
+from ...model.verdicts.final_state import PAUSED_ON_REQUEST, GuestEnd
 from ...work.record import Records
 from ..locate import read_resources
 

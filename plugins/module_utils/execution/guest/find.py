@@ -10,9 +10,9 @@ from typing import Any
 
 from ...api.errors import MobilityError, NotFound, TransientError
 from ...api.session import Session
-from ...model.cluster import Guest
-from ...model.condition import guest_status
-from ...model.ignoring import ignoring
+from ...common.ignoring import ignoring
+from ...model.cluster.condition import guest_status
+from ...model.cluster.resources import Guest
 from ..locate import read_resources
 
 

@@ -10,9 +10,9 @@ from dataclasses import dataclass
 
 from ...api.errors import ApiError
 from ...api.session import Session
-from ...model.condition import IO_ERROR, guest_status
-from ...model.ignoring import log_ignored
-from ...model.quantity import format_short_list, singular_or_plural
+from ...common.ignoring import log_ignored
+from ...common.quantity import format_short_list, singular_or_plural
+from ...model.cluster.condition import IO_ERROR, guest_status
 
 _NO_SPACE = "No space left on device"
 _MAY_BE_FULL = re.compile(f"{_NO_SPACE}|Input/output error")

@@ -19,9 +19,9 @@ from ...api.task_list import (
     guest_history,
     search_tasks,
 )
-from ...model.cluster import Guest
-from ...model.ignoring import log_ignored
-from ...model.propstring import parse_int
+from ...common.ignoring import log_ignored
+from ...common.propstring import parse_int
+from ...model.cluster.resources import Guest
 
 SURVIVED_S = 120
 """Seconds of work after which a guest has survived its move. A fault of the switch shows within seconds."""

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Reads who has an ID now, and when its last guest was deleted. See :mod:`model.identity`."""
+"""Reads who has an ID now, and when its last guest was deleted. See :mod:`model.guests.identity`."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ from ...api.task_list import (
     guest_history,
     search_tasks,
 )
+from ...common.ignoring import ignoring, log_ignored
 from ...inputs.placement import identities_in, renamed_guests_in, with_verdicts
-from ...model.cluster import Node, Resources
-from ...model.guest_config import parse_guest_config
-from ...model.identity import Identity, Occupants, Sameness
-from ...model.ignoring import ignoring, log_ignored
+from ...model.cluster.resources import Node, Resources
+from ...model.guests.guest_config import parse_guest_config
+from ...model.guests.identity import Identity, Occupants, Sameness
 from ..locate import read_resources
 from ..rights import read_rights
 from ..snapshot.collect import FEW_GUESTS

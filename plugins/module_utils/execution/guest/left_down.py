@@ -20,9 +20,9 @@ from ...api.task_list import (
     search_tasks,
 )
 from ...api.upid import Upid
-from ...model.cluster import Guest, Resources
-from ...model.condition import guest_status
-from ...model.ignoring import ignoring
+from ...common.ignoring import ignoring
+from ...model.cluster.condition import guest_status
+from ...model.cluster.resources import Guest, Resources
 
 _FAILED_MOST = 200
 _ON_PURPOSE = ("qmpause", "qmsuspend", "qmresume", "vzstart", "vzshutdown", "vzstop", "vzcreate", "vzrestore")

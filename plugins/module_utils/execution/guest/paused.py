@@ -13,11 +13,11 @@ from ...api import read
 from ...api.errors import ApiError, MobilityError, TaskFailed
 from ...api.session import Session
 from ...checks.condition import left_paused_finding, maybe_left_paused_finding
-from ...model.cluster import Guest
-from ...model.final_state import GuestStart
-from ...model.ignoring import ignoring
-from ...model.notes import NoteKind, note_kind
-from ...model.record import REMINDER
+from ...common.ignoring import ignoring
+from ...model.cluster.resources import Guest
+from ...model.records.notes import NoteKind, note_kind
+from ...model.records.record import REMINDER
+from ...model.verdicts.final_state import GuestStart
 from ...work.engine import wait
 from ...work.record import Records
 from ..locate import read_resources

@@ -12,8 +12,8 @@ from typing import Any
 
 from ...api.errors import Lost, PermissionDenied, TaskFailed, TransientError, Unsupported
 from ...api.session import Session
-from ...model.cluster import Guest
-from ...model.quantity import format_short_list, singular_or_plural
+from ...common.quantity import format_short_list, singular_or_plural
+from ...model.cluster.resources import Guest
 from ...work.engine import WorkGroup, wait
 from ...work.steps import ClusterSteps, StepRunner, Steps
 from ..rights import read_rights, require_privileges

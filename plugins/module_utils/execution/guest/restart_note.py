@@ -10,10 +10,10 @@ from typing import Any
 from ...api.errors import ApiError, MobilityError
 from ...api.session import Session
 from ...api.task_list import MIGRATIONS, STARTS, guest_history
-from ...model.cluster import Guest, Resources
-from ...model.ignoring import ignoring
-from ...model.notes import NoteKind
-from ...model.record import REMINDER, RecordedGuest, WorkRecord
+from ...common.ignoring import ignoring
+from ...model.cluster.resources import Guest, Resources
+from ...model.records.notes import NoteKind
+from ...model.records.record import REMINDER, RecordedGuest, WorkRecord
 from ...work.owner import NotOwner
 from ...work.record import Lease, Records
 from ..locate import find_guest, read_resources

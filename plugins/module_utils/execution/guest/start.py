@@ -9,7 +9,7 @@ from functools import partial
 from typing import Any
 
 from ...api.errors import ApiError, MaybeSent, MobilityError, TaskFailed
-from ...model.condition import guest_status
+from ...model.cluster.condition import guest_status
 from ...work.steps import ClusterSteps, Steps
 from .find import locate_with_status
 

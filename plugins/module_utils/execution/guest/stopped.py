@@ -15,11 +15,11 @@ from ...api.task_list import (
     STOPS,
     newest_tasks,
 )
-from ...model.cluster import Guest
-from ...model.condition import guest_status
-from ...model.ignoring import ignoring, log_ignored
-from ...model.quantity import format_short_list, singular_or_plural
-from ...model.startup import Startup, parse_startup, start_groups
+from ...common.ignoring import ignoring, log_ignored
+from ...common.quantity import format_short_list, singular_or_plural
+from ...model.cluster.condition import guest_status
+from ...model.cluster.resources import Guest
+from ...model.guests.startup import Startup, parse_startup, start_groups
 from ...work.engine import WorkGroup, wait
 from ...work.owner import NotOwner
 from ...work.record import Lease

@@ -9,9 +9,9 @@ from collections.abc import Iterable, Iterator
 from ...api.errors import MobilityError
 from ...checks.condition import unsure_guest_finding
 from ...checks.finding import Finding
-from ...model.cluster import Resources
-from ...model.notes import NoteKind
-from ...model.record import REMINDER, RecordedGuest, WorkRecord, merge_recorded_guests
+from ...model.cluster.resources import Resources
+from ...model.records.notes import NoteKind
+from ...model.records.record import REMINDER, RecordedGuest, WorkRecord, merge_recorded_guests
 from ...work.record import Records
 from ..locate import read_resources
 

@@ -15,11 +15,11 @@ from ...api.session import Session
 from ...api.task_list import (
     guest_history,
 )
-from ...model.cluster import Guest
-from ...model.disk import VM_KEYS, DiskKind, parse_vm_disk
-from ...model.foreign_vm import ForeignVm, ImportNote, parse_import_note
-from ...model.guest_config import parse_guest_config
-from ...model.ignoring import log_ignored
+from ...common.ignoring import log_ignored
+from ...model.cluster.resources import Guest
+from ...model.guests.foreign_vm import ForeignVm, ImportNote, parse_import_note
+from ...model.guests.guest_config import parse_guest_config
+from ...model.storage.disk import VM_KEYS, DiskKind, parse_vm_disk
 from ..locate import read_resources
 from ..snapshot.reader import Reader
 from ..volume_gate import reason_to_keep_guest

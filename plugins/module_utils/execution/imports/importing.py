@@ -24,9 +24,9 @@ from ...api.task_list import (
     newest_tasks,
 )
 from ...checks.imports import RESTART, SPLIT
-from ...model.foreign_vm import ForeignVm, ImportNote, NewDisk, NewVm, parse_import_note
-from ...model.ignoring import ignoring, log_ignored
-from ...model.quantity import format_count
+from ...common.ignoring import ignoring, log_ignored
+from ...common.quantity import format_count
+from ...model.guests.foreign_vm import ForeignVm, ImportNote, NewDisk, NewVm, parse_import_note
 from ...planning.imports import changed_settings, describe_import_result, likely_boot_problem
 from ...work.engine import OUTAGE
 from ...work.owner import require_controller

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 from ...api.errors import Conflict, Invalid, MobilityError, PermissionDenied
 from ...api.session import Session
-from ...model.ignoring import ignoring, log_ignored
+from ...common.ignoring import ignoring, log_ignored
 from ...work.owner import require_controller
 from ...work.record import Records
 from ...work.steps import ClusterSteps, Steps

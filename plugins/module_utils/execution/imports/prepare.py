@@ -15,18 +15,18 @@ from ...checks.finding import Finding
 from ...checks.imports import RESTART, ImportFacts, judge_import
 from ...checks.placement import STRICT, YIELDS
 from ...checks.receiving_pool import is_unhealthy
+from ...common.ignoring import ignoring
+from ...common.propstring import parse_int
+from ...common.spelling import match_ignoring_case
 from ...inputs.placement import build_placement
-from ...model.cluster import Guest, Resources
-from ...model.disk_move import StoragePlace, parse_storage_places
-from ...model.foreign_vm import ANY_ESXI, ForeignVm, ImportNote, NewVm
-from ...model.guest_config import MIB
-from ...model.ignoring import ignoring
-from ...model.placement import PlacementRule
-from ...model.propstring import parse_int
-from ...model.record import cordoned_nodes
-from ...model.spelling import match_ignoring_case
-from ...model.storage import accepted_disk_content
-from ...model.storage_types import ESXI, ZFS
+from ...model.cluster.resources import Guest, Resources
+from ...model.guests.foreign_vm import ANY_ESXI, ForeignVm, ImportNote, NewVm
+from ...model.guests.guest_config import MIB
+from ...model.guests.placement import PlacementRule
+from ...model.moves.disk_move import StoragePlace, parse_storage_places
+from ...model.records.record import cordoned_nodes
+from ...model.storage.storage_types import ESXI, ZFS
+from ...model.storage.storages import accepted_disk_content
 from ...planning.imports import plan_new_vm, without_identity
 from ...work.record import Records
 from ..locate import find_node, read_resources

@@ -16,7 +16,7 @@ from ...inputs.cells import parse_mib_cell
 from ...inputs.placement import parse_placement
 from ...inputs.tables import SUFFIXES
 from ...inputs.vm_table import VmList, read_vm_table
-from ...model.placement import WantedRule
+from ...model.guests.placement import WantedRule
 from ...planning.imports import ImportWish, parse_networks
 from ...planning.placement.options import storage_map
 from ..common_options import build_request, parse_accept

@@ -13,10 +13,10 @@ from typing import Any
 
 from ...api.errors import ApiError, Invalid, NodeUnreachable, NotFound, PermissionDenied
 from ...api.session import Session
-from ...model.foreign_vm import ANY_ESXI, ForeignCard, ForeignDisk, ForeignVm, parse_foreign_vm
-from ...model.grouped import group_by_key
-from ...model.propstring import parse_int
-from ...model.spelling import suggest_name
+from ...common.grouped import group_by_key
+from ...common.propstring import parse_int
+from ...common.spelling import suggest_name
+from ...model.guests.foreign_vm import ANY_ESXI, ForeignCard, ForeignDisk, ForeignVm, parse_foreign_vm
 
 _SUGGESTIONS = 20
 """The most suggestions of similar names in a whole wave: each compares a name with all others."""

@@ -12,11 +12,11 @@ from typing import Any
 from ...api import read
 from ...api.errors import MobilityError
 from ...api.session import Session
-from ...model.cluster import Guest
-from ...model.final_state import ClosingLook, GuestStart, start_instructions
-from ...model.foreign_vm import ANY_ESXI
-from ...model.quantity import format_count, format_duration, format_size
-from ...model.storage_types import ESXI
+from ...common.quantity import format_count, format_duration, format_size
+from ...model.cluster.resources import Guest
+from ...model.guests.foreign_vm import ANY_ESXI
+from ...model.storage.storage_types import ESXI
+from ...model.verdicts.final_state import ClosingLook, GuestStart, start_instructions
 from ...planning.imports import describe_hardware, describe_import_result
 from ...work.engine import WorkGroup, poll_until_over
 from ...work.report import Report, Row

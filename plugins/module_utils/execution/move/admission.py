@@ -17,11 +17,11 @@ from ...checks import disks, space
 from ...checks.capacity import MEMORY
 from ...checks.finding import Finding, Severity
 from ...checks.placement import STRICT
-from ...model.cluster import Guest, Resources
-from ...model.in_flight import MoveInFlight, MovesInFlight, describe_moves
-from ...model.move import Mode
-from ...model.placement import Placement
-from ...model.quantity import format_duration
+from ...common.quantity import format_duration
+from ...model.cluster.resources import Guest, Resources
+from ...model.guests.placement import Placement
+from ...model.moves.in_flight import MoveInFlight, MovesInFlight, describe_moves
+from ...model.moves.move import Mode
 from ...work.claims import Claim, Claims
 from ...work.report import Report
 from ..locate import read_resources

@@ -15,8 +15,8 @@ from ...api.session import Session
 from ...api.task_list import TaskStatus
 from ...api.upid import Upid
 from ...inputs.guests import select_guests, single_guests
-from ...model.cluster import Guest
-from ...model.final_state import ClosingLook, describe_failed_guests
+from ...model.cluster.resources import Guest
+from ...model.verdicts.final_state import ClosingLook, describe_failed_guests
 from ...work.engine import WorkGroup, poll_until_over
 from ...work.report import Report, Row, format_downtime
 from ..guest.closing import take_closing_look

@@ -7,7 +7,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from dataclasses import dataclass
 
-from ...model.cluster import Guest
+from ...model.cluster.resources import Guest
 from ...planning.placement.budgets import budgets_of
 from ...planning.placement.policy import Policy
 from ...planning.placement.progress import ALONG, DrainMove

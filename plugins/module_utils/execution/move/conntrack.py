@@ -6,11 +6,11 @@ from __future__ import annotations
 
 from ...api.errors import ApiError, Unsupported
 from ...api.session import Session
-from ...model.cluster import Guest
-from ...model.ignoring import log_ignored
-from ...model.move import MoveFacts
-from ...model.precondition import Precondition
-from ...model.release import parse_version
+from ...common.ignoring import log_ignored
+from ...model.cluster.resources import Guest
+from ...model.guests.precondition import Precondition
+from ...model.moves.move import MoveFacts
+from ...model.software.release import parse_version
 from .request import MoveRequest
 
 FRESH_S = 60.0

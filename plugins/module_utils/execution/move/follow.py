@@ -11,8 +11,8 @@ from ...api import tasks
 from ...api.errors import ApiError, MaybeSent, TransientError
 from ...api.progress import Phase
 from ...api.upid import Upid
-from ...model.ignoring import log_ignored
-from ...model.move import Mode
+from ...common.ignoring import log_ignored
+from ...model.moves.move import Mode
 from ...work.report import Row
 from ...work.steps import ClusterSteps, StepRunner, Steps
 from ..guest.proofs import Inside, Proofs

@@ -9,10 +9,10 @@ from dataclasses import asdict, dataclass, field, fields
 from typing import Any
 
 from ...api.errors import Invalid
-from ...model.cluster import Guest
-from ...model.condition import Condition
-from ...model.final_state import GuestStart, moved_live_at
-from ...model.move import Mode
+from ...model.cluster.condition import Condition
+from ...model.cluster.resources import Guest
+from ...model.moves.move import Mode
+from ...model.verdicts.final_state import GuestStart, moved_live_at
 
 
 @dataclass(slots=True)

@@ -24,12 +24,12 @@ from ...api.task_list import (
 )
 from ...api.tasks import TaskLog
 from ...api.upid import Upid
-from ...model.cluster import Guest, Resources
-from ...model.condition import Condition
-from ...model.guest_config import GuestConfig
-from ...model.ha import MAY_START, MOVING
-from ...model.ignoring import ignoring
-from ...model.in_flight import UNKNOWN_PLACE, MoveInFlight, MovesInFlight
+from ...common.ignoring import ignoring
+from ...model.cluster.condition import Condition
+from ...model.cluster.resources import Guest, Resources
+from ...model.guests.guest_config import GuestConfig
+from ...model.ha.manager import MAY_START, MOVING
+from ...model.moves.in_flight import UNKNOWN_PLACE, MoveInFlight, MovesInFlight
 from ...work.claims import Claim
 from .in_progress import parse_copied_volume, read_target, was_running_before_move
 

@@ -24,10 +24,10 @@ from ...api.upid import Upid
 from ...checks.ha import stuck_manager_finding
 from ...checks.locks import lock_remedy, stale_lock_remedy
 from ...checks.tasks import lock_holder
-from ...model.cluster import Guest
-from ...model.ha import MOVING, RECOVERING, HaStatus
-from ...model.ignoring import ignoring, log_ignored
-from ...model.move import default_move_mode
+from ...common.ignoring import ignoring, log_ignored
+from ...model.cluster.resources import Guest
+from ...model.ha.manager import MOVING, RECOVERING, HaStatus
+from ...model.moves.move import default_move_mode
 from ...work.engine import wait
 from ..locate import is_node_offline
 from ..rights import read_rights

@@ -14,11 +14,11 @@ from dataclasses import dataclass
 from ...api import read, tasks
 from ...api.errors import ApiError, NodeUnreachable, PermissionDenied
 from ...api.session import Session
-from ...model.cluster import Guest
-from ...model.ignoring import log_ignored
+from ...common.ignoring import log_ignored
+from ...model.cluster.resources import Guest
 from ...model.state import ClusterState
-from ...model.storage import DISKS, SeenVolume, Storage, StorageStatus, parse_storage_status, storage_aliases
-from ...model.unused import VolumeUse, VolumeUsers
+from ...model.storage.storages import DISKS, SeenVolume, Storage, StorageStatus, parse_storage_status, storage_aliases
+from ...model.verdicts.unused import VolumeUse, VolumeUsers
 from ..rights import read_rights
 from .handle import MoveHandle
 

@@ -13,12 +13,12 @@ from ...api.errors import Blocked, Locked, MobilityError, PermissionDenied, Task
 from ...api.read import cluster_time
 from ...api.session import Session
 from ...checks.nodes import MAINTENANCE
-from ...model.cluster import Guest, Resources
-from ...model.final_state import GuestStart
-from ...model.ignoring import ignoring
-from ...model.in_flight import MovesInFlight
-from ...model.move import Mode, MoveFacts
+from ...common.ignoring import ignoring
+from ...model.cluster.resources import Guest, Resources
+from ...model.moves.in_flight import MovesInFlight
+from ...model.moves.move import Mode, MoveFacts
 from ...model.state import ClusterState
+from ...model.verdicts.final_state import GuestStart
 from ...planning.placement.budgets import budget_refusals
 from ...planning.placement.policy import Policy
 from ...work.claims import Claims

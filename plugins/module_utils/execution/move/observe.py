@@ -16,9 +16,9 @@ from ...api.task_list import (
     newest_tasks,
 )
 from ...api.upid import Upid
-from ...model.final_state import PAUSED_ON_REQUEST
-from ...model.ha import MOVING, RECOVERING, HaStatus
-from ...model.ignoring import ignoring, log_ignored
+from ...common.ignoring import ignoring, log_ignored
+from ...model.ha.manager import MOVING, RECOVERING, HaStatus
+from ...model.verdicts.final_state import PAUSED_ON_REQUEST
 from ..guest.halted import halted_by
 from ..guest.left_down import died_at_switch, resume_failed
 from ..guest.paused import resume_vm

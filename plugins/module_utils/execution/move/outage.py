@@ -10,8 +10,8 @@ from ...api.task_list import (
     newest_tasks,
 )
 from ...api.upid import Upid
-from ...model.ignoring import ignoring
-from ...model.move import Mode
+from ...common.ignoring import ignoring
+from ...model.moves.move import Mode
 from .handle import MoveHandle
 
 

@@ -12,12 +12,12 @@ from ...api import read, tasks
 from ...api.errors import ApiError, Blocked, Lost, MobilityError, NodeUnreachable, TaskFailed, TimedOut
 from ...api.upid import Upid
 from ...checks.condition import stranded_finding
-from ...model.codec import serialize
-from ...model.condition import Condition
-from ...model.ignoring import ignoring, log_ignored
-from ...model.move_failure import explain_move, find_symptom
-from ...model.protection import lost_by_move
-from ...model.streams import busy_disk, receiver_advice
+from ...common.codec import serialize
+from ...common.ignoring import ignoring, log_ignored
+from ...model.cluster.condition import Condition
+from ...model.cluster.move_failure import explain_move, find_symptom
+from ...model.verdicts.protection import lost_by_move
+from ...model.zfs.streams import busy_disk, receiver_advice
 from ...work.engine import OUTAGE, wait
 from ..guest.find import read_guest_now
 from ..guest.full_pool import find_full_pool, target_storages_in_log

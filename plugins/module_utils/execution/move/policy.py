@@ -10,9 +10,9 @@ from typing import Any, TypeVar
 
 from ...api.session import Session
 from ...checks.judge import move_kinds
+from ...common.quantity import parse_rate_kib, parse_seconds
 from ...inputs.placement import build_placement, parse_placement
-from ...model.cluster import Guest, Node
-from ...model.quantity import parse_rate_kib, parse_seconds
+from ...model.cluster.resources import Guest, Node
 from ...planning.placement.budgets import budgets_of, parse_max_down
 from ...planning.placement.plan import ParallelLimits
 from ...planning.placement.policy import Pinned, Policy

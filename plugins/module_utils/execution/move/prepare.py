@@ -28,17 +28,17 @@ from ...api.session import Session
 from ...checks.condition import stranded_finding
 from ...checks.finding import Finding, Severity
 from ...checks.judge import RISKS, judge_move
-from ...model.cluster import Guest, Resources
-from ...model.condition import Condition
-from ...model.ignoring import log_ignored
-from ...model.in_flight import MovesInFlight
-from ...model.mapped_devices import wanted_device_counts
-from ...model.move import Mode, MoveFacts
-from ...model.precondition import Precondition, parse_precondition
-from ...model.quantity import and_more
-from ...model.recovery import dead_node_remedy
-from ...model.replication import ReplicationJob
-from ...model.startup import parse_startup
+from ...common.ignoring import log_ignored
+from ...common.quantity import and_more
+from ...model.cluster.condition import Condition
+from ...model.cluster.resources import Guest, Resources
+from ...model.guests.precondition import Precondition, parse_precondition
+from ...model.guests.startup import parse_startup
+from ...model.moves.in_flight import MovesInFlight
+from ...model.moves.mapped_devices import wanted_device_counts
+from ...model.moves.move import Mode, MoveFacts
+from ...model.records.recovery import dead_node_remedy
+from ...model.replication.jobs import ReplicationJob
 from ...model.state import ClusterState
 from ...planning.placement.grade import TargetGrade, grade_by_findings, nodes_with_worse_copy
 from ...planning.placement.moves import check_storages, find_mode, judge_cluster_scope

@@ -12,7 +12,7 @@ from typing import Any
 from ...api.connection import Connection
 from ...api.errors import Invalid, Unsupported
 from ...checks.judge import move_kinds
-from ...model.cluster import Guest
+from ...model.cluster.resources import Guest
 from ...planning.placement.options import storage_map
 from ..common_options import build_request, check_minimum, parse_accept, unique_names
 from ..guest.proofs import Proofs

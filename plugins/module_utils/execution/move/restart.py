@@ -13,7 +13,7 @@ from typing import Any
 from ...api import read
 from ...api.errors import MaybeSent, MobilityError, NotFound, TaskFailed, TransientError
 from ...api.session import Session
-from ...model.ignoring import ignoring
+from ...common.ignoring import ignoring
 from ...work.steps import ClusterSteps, StepRunner, Steps
 from ..guest.find import read_guest_now
 from ..guest.start import start_guest

@@ -13,9 +13,9 @@ from dataclasses import dataclass
 from typing import Any
 
 from ...api.errors import Blocked, Invalid
-from ...model.quantity import join_with_and, singular_or_plural
-from ...model.record import printable_line
-from ...model.spelling import suggest_name
+from ...common.quantity import join_with_and, singular_or_plural
+from ...common.spelling import suggest_name
+from ...model.records.record import printable_line
 from ..common_options import unique_names
 from .policy import POLICY
 

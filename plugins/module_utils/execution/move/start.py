@@ -16,8 +16,8 @@ from ...api.task_list import (
 )
 from ...api.upid import Upid
 from ...checks.nodes import CORDONED, STOPPING
-from ...model.cluster import Guest
-from ...model.ignoring import ignoring
+from ...common.ignoring import ignoring
+from ...model.cluster.resources import Guest
 from ...work.engine import wait
 from ...work.owner import require_controller
 from ..guest.discs import take_out

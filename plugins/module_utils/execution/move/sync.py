@@ -21,10 +21,10 @@ from ...api.errors import (
 from ...api.replication_log import read_failure
 from ...api.session import Session
 from ...checks.finding import Finding, Severity
-from ...model.cluster import Guest
-from ...model.ignoring import ignoring
-from ...model.move import MoveFacts
-from ...model.replication import ReplicationJob, parse_replication_job
+from ...common.ignoring import ignoring
+from ...model.cluster.resources import Guest
+from ...model.moves.move import MoveFacts
+from ...model.replication.jobs import ReplicationJob, parse_replication_job
 from ...work.engine import wait
 from ..locate import is_node_offline
 from ..replication.writes import run_soon

@@ -14,14 +14,14 @@ from typing import Any
 
 from ...api.errors import ApiError, MaybeSent, TransientError
 from ...api.session import Session
-from ...model.cluster import Guest
-from ...model.disk import Disk, DiskKind
-from ...model.ignoring import ignoring, log_ignored
-from ...model.propstring import parse_int
-from ...model.quantity import format_count, format_size
+from ...common.ignoring import ignoring, log_ignored
+from ...common.propstring import parse_int
+from ...common.quantity import format_count, format_size
+from ...model.cluster.resources import Guest
+from ...model.moves.volume_transfer import Route, volume_transfers
 from ...model.state import ClusterState
-from ...model.storage import StorageStatus
-from ...model.volume_transfer import Route, volume_transfers
+from ...model.storage.disk import Disk, DiskKind
+from ...model.storage.storages import StorageStatus
 from ...work.report import Report
 from ..snapshot.collect import SnapshotParts, collect_snapshot
 from .request import MoveRequest

@@ -13,10 +13,10 @@ from dataclasses import dataclass
 
 from ...api.task_list import TaskStatus
 from ...checks.ha import ERROR, stuck_remedy
-from ...model.condition import Condition, guest_condition
-from ...model.final_state import STOPPED_IN_HA
-from ...model.ha import MOVING, RECOVERING, HaStatus, LrmResult, Service
-from ...model.move import Mode
+from ...model.cluster.condition import Condition, guest_condition
+from ...model.ha.manager import MOVING, RECOVERING, HaStatus, LrmResult, Service
+from ...model.moves.move import Mode
+from ...model.verdicts.final_state import STOPPED_IN_HA
 from .handle import MoveHandle
 
 HA_SILENCE = 90

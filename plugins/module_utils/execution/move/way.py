@@ -9,7 +9,7 @@ from contextlib import contextmanager
 
 from ...api.errors import MobilityError
 from ...api.session import Session
-from ...model.move import MoveFacts
+from ...model.moves.move import MoveFacts
 from ...planning.placement.plan import Move
 from ..guest.discs import describe_discs, put_back
 from ..rights import read_rights, require_privileges

@@ -11,7 +11,9 @@ from dataclasses import dataclass, replace
 
 from ...api.errors import ApiError, NodeUnreachable
 from ...api.session import Session
-from ...model.ceph import (
+from ...common.propstring import natural_sort_key, parse_bool
+from ...common.quantity import format_count, format_short_list, join_with_and, singular_or_plural
+from ...model.cluster.ceph import (
     KINDS,
     Ceph,
     crush_paths,
@@ -20,8 +22,6 @@ from ...model.ceph import (
     parse_ceph_pool,
     parse_ceph_services,
 )
-from ...model.propstring import natural_sort_key, parse_bool
-from ...model.quantity import format_count, format_short_list, join_with_and, singular_or_plural
 from .host import Host, usable_host
 
 CEPH = ("timeout", "60", "ceph", "-c", "/etc/pve/ceph.conf")

@@ -12,8 +12,8 @@ from ...api.task_list import (
     cluster_tasks,
 )
 from ...checks.nodes import STOP_ALL, cordoned_finding, shutting_down_finding
-from ...model.ignoring import log_ignored
-from ...model.record import cordoned_nodes
+from ...common.ignoring import log_ignored
+from ...model.records.record import cordoned_nodes
 from ...work.record import Records
 from ..locate import find_node, read_resources
 

@@ -13,9 +13,9 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from ...model.grouped import group_by_key
-from ...model.propstring import natural_sort_key
-from ...model.quantity import format_count, format_short_list
+from ...common.grouped import group_by_key
+from ...common.propstring import natural_sort_key
+from ...common.quantity import format_count, format_short_list
 from .host import Output
 
 Health = Mapping[str, tuple[str, ...]]

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 
 from ...api.errors import ApiError, MobilityError, NodeUnreachable, TaskFailed
 from ...api.session import Session
-from ...model.ignoring import log_ignored
+from ...common.ignoring import log_ignored
 from .identity import WHO_ARE_YOU, identify_node
 from .shell import ssh_command_to_node
 

@@ -6,9 +6,9 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 
-from ...model.replica_failure import load_key_command
-from ...model.storage import Storage
-from ...model.storage_types import ZFS
+from ...model.replication.replica_failure import load_key_command
+from ...model.storage.storage_types import ZFS
+from ...model.storage.storages import Storage
 from .health import Health, LostPart, part_name
 from .host import Output
 

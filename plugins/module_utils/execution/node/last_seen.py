@@ -13,8 +13,8 @@ from ...api.session import Session
 from ...api.task_list import (
     cluster_tasks,
 )
-from ...model.cluster import Guest
-from ...model.ignoring import ignoring, log_ignored
+from ...common.ignoring import ignoring, log_ignored
+from ...model.cluster.resources import Guest
 from ...model.state import ClusterState
 from ...planning.recovery.shutdown import LastSeen, PastTask, ran_before
 

@@ -10,7 +10,7 @@ import shlex
 from ...api.errors import NodeUnreachable
 from ...api.session import Session
 from ...checks.migration_network import physical_ports
-from ...model.network import parse_interfaces
+from ...model.network.interfaces import parse_interfaces
 from .host import Host, ScriptHost
 
 LINK_IS_FULL = 0.9

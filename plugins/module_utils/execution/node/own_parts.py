@@ -7,8 +7,8 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Sequence
 
-from ...model.storage import Storage
-from ...model.storage_types import ZFS
+from ...model.storage.storage_types import ZFS
+from ...model.storage.storages import Storage
 from .health import COMMANDS, Health, parse_health, parse_ip_links
 from .host import Output
 

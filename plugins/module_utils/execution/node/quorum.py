@@ -10,10 +10,10 @@ from typing import Any
 
 from ...api.errors import ApiError, MobilityError
 from ...api.session import Session
-from ...model.ignoring import ignoring
-from ...model.propstring import natural_sort_key, parse_bool
-from ...model.quantity import join_with_and
-from ...model.votes import QUORUMTOOL, Votes, parse_votes, spare_by_corosync
+from ...common.ignoring import ignoring
+from ...common.propstring import natural_sort_key, parse_bool
+from ...common.quantity import join_with_and
+from ...model.cluster.votes import QUORUMTOOL, Votes, parse_votes, spare_by_corosync
 from .host import Host, usable_host
 
 QDEVICE = "/cluster/config/qdevice"

@@ -21,15 +21,15 @@ from ...api.task_list import (
     BACKUP,
     cluster_tasks,
 )
-from ...model.grouped import group_by_key
-from ...model.ignoring import log_ignored
-from ...model.maintenance import parse_maintenance
-from ...model.propstring import natural_sort_key, parse_bool
-from ...model.quantity import and_more, singular_or_plural
-from ...model.replication import ReplicationJob
-from ...model.spelling import suggest_name, unknown_node_message
-from ...model.unknown import remedy_for
-from ...model.version import is_older_version
+from ...common.grouped import group_by_key
+from ...common.ignoring import log_ignored
+from ...common.propstring import natural_sort_key, parse_bool
+from ...common.quantity import and_more, singular_or_plural
+from ...common.spelling import suggest_name, unknown_node_message
+from ...model.cluster.unknown import remedy_for
+from ...model.ha.maintenance import parse_maintenance
+from ...model.replication.jobs import ReplicationJob
+from ...model.software.version import is_older_version
 from ...work.engine import wait
 from ..common_options import build_request, unique_names
 from ..rights import read_rights, require_privileges

@@ -8,7 +8,7 @@ from collections.abc import Container
 
 from ...api.errors import Blocked, MaybeSent, PermissionDenied
 from ...api.session import Session
-from ...model.ignoring import ignoring
+from ...common.ignoring import ignoring
 from ..locate import read_resources
 from ..rights import hidden_guests_path, read_rights, require_privileges
 from .host import Host, fall_back_to_shell, usable_host

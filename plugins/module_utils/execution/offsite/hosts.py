@@ -14,10 +14,10 @@ from typing import Any
 
 from ...api.errors import Invalid, Lost, MobilityError, TaskFailed
 from ...api.local import RunProgram
-from ...model.grouped import group_by_key
-from ...model.guest_config import parse_guest_config
-from ...model.propstring import parse_list as words_in
-from ...model.zfs_space import Layout, layout_of_status
+from ...common.grouped import group_by_key
+from ...common.propstring import parse_list as words_in
+from ...model.guests.guest_config import parse_guest_config
+from ...model.zfs.zfs_space import Layout, layout_of_status
 from ...planning.offsite.layout import (
     Datasets,
     current_lines,

@@ -10,10 +10,10 @@ from typing import Any
 
 from ...api.errors import Invalid
 from ...api.local import RunProgram
+from ...common.codec import Malformed, deserialize, serialize
+from ...common.grouped import group_by_key
 from ...inputs.guests import single_guests
-from ...model.codec import Malformed, deserialize, serialize
-from ...model.grouped import group_by_key
-from ...model.zfs_space import Layout, Vdev
+from ...model.zfs.zfs_space import Layout, Vdev
 from ...planning.offsite.layout import Datasets
 from ...planning.offsite.restore import SavedCopy, copies_until_complete, normalize_copy_time
 from .hosts import JobCopies, ZfsHost, validate_option

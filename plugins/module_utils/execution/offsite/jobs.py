@@ -11,8 +11,8 @@ from typing import Any
 
 from ...api.errors import Invalid, MobilityError
 from ...api.local import RunProgram
-from ...model.guest_config import config_path
-from ...model.quantity import format_short_list, join_with_and, parse_rate_kib
+from ...common.quantity import format_short_list, join_with_and, parse_rate_kib
+from ...model.guests.guest_config import config_path
 from ...planning.offsite.cron import check_schedule
 from ...planning.offsite.jobs import (
     CopyLayout,

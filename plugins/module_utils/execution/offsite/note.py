@@ -9,10 +9,10 @@ from typing import Any
 
 from ...api.errors import Conflict, Invalid
 from ...api.session import Session
-from ...model.notes import NoteKind
-from ...model.offsite import OffsitePlace, noted_offsite_jobs, serialize_offsite_jobs
-from ...model.privileges import RECORDS
-from ...model.record import REMINDER
+from ...model.cluster.privileges import RECORDS
+from ...model.records.notes import NoteKind
+from ...model.records.offsite import OffsitePlace, noted_offsite_jobs, serialize_offsite_jobs
+from ...model.records.record import REMINDER
 from ...work.record import Records
 from ..snapshot.offsite import offsite_places_with_moves
 from .hosts import validate_option

@@ -19,13 +19,8 @@ from typing import Any
 from ...api.clock import Clock
 from ...api.errors import Blocked, Invalid, Lost, MobilityError, NotFound, TaskFailed
 from ...api.local import PveshSession, RunProgram
-from ...inputs.guests import select_guests, single_guests
-from ...inputs.placement import build_placement, parse_placement
-from ...model.cluster import Guest
-from ...model.guest_config import config_path
-from ...model.placement import Placement, WantedRule
-from ...model.propstring import parse_list
-from ...model.quantity import (
+from ...common.propstring import parse_list
+from ...common.quantity import (
     format_count,
     format_short_list,
     format_size,
@@ -33,7 +28,12 @@ from ...model.quantity import (
     parse_seconds,
     singular_or_plural,
 )
-from ...model.zfs_space import SpaceNeed, ZfsPlace
+from ...inputs.guests import select_guests, single_guests
+from ...inputs.placement import build_placement, parse_placement
+from ...model.cluster.resources import Guest
+from ...model.guests.guest_config import config_path
+from ...model.guests.placement import Placement, WantedRule
+from ...model.zfs.zfs_space import SpaceNeed, ZfsPlace
 from ...planning.offsite.jobs import split_destination
 from ...planning.offsite.restore import SavedCopy, copies_until_complete, normalize_copy_time, plan_restore, space_of
 from ..changes import file_diff

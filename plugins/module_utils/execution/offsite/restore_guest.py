@@ -16,15 +16,15 @@ from functools import cached_property
 from typing import Any
 
 from ...api.errors import Blocked, Conflict, Invalid, NotFound, TaskFailed
-from ...model.guest_config import config_path, parse_guest_config, values_at_start
-from ...model.identity import Sameness, compare_identities, parse_marks
-from ...model.propstring import parse_bool, parse_list
-from ...model.quantity import format_size
-from ...model.replica_failure import repair_command
-from ...model.replication import ReplicationJob, parse_replication_job
-from ...model.spelling import suggest_name
-from ...model.storage import DISK_CONTENT, DISKS, accepted_disk_content
-from ...model.zfs_space import ZfsPlace, block_size
+from ...common.propstring import parse_bool, parse_list
+from ...common.quantity import format_size
+from ...common.spelling import suggest_name
+from ...model.guests.guest_config import config_path, parse_guest_config, values_at_start
+from ...model.guests.identity import Sameness, compare_identities, parse_marks
+from ...model.replication.jobs import ReplicationJob, parse_replication_job
+from ...model.replication.replica_failure import repair_command
+from ...model.storage.storages import DISK_CONTENT, DISKS, accepted_disk_content
+from ...model.zfs.zfs_space import ZfsPlace, block_size
 from ...planning.offsite.layout import Datasets
 from ...planning.offsite.restore import RestoredDisk, RestorePlan, SavedCopy, quota_for
 from ..node.host import Output

@@ -9,12 +9,12 @@ from dataclasses import dataclass, field
 
 from ...api.errors import Blocked, MobilityError, TaskFailed
 from ...api.session import Session
-from ...model.cluster import Guest
-from ...model.final_state import ClosingLook, GuestStart, start_instructions
-from ...model.grouped import group_by_key
-from ...model.guest_config import GuestConfig, parse_guest_config
-from ...model.propstring import parse_int, parse_properties
-from ...model.quantity import format_size
+from ...common.grouped import group_by_key
+from ...common.propstring import parse_int, parse_properties
+from ...common.quantity import format_size
+from ...model.cluster.resources import Guest
+from ...model.guests.guest_config import GuestConfig, parse_guest_config
+from ...model.verdicts.final_state import ClosingLook, GuestStart, start_instructions
 from ...planning.failover.drill import LAST
 from ...planning.offsite.restore import SavedCopy
 from ...work.engine import WorkGroup, poll_until_over

@@ -12,10 +12,10 @@ from dataclasses import dataclass, replace
 
 from ...api.clock import Clock
 from ...api.errors import Blocked, Invalid
-from ...model.grouped import group_by_key
-from ...model.hypervisor import is_newer, newest_version
-from ...model.kernel import kernels_in
-from ...model.quantity import format_short_clauses, join_with_and
+from ...common.grouped import group_by_key
+from ...common.quantity import format_short_clauses, join_with_and
+from ...model.software.hypervisor import is_newer, newest_version
+from ...model.software.kernel import kernels_in
 from ...work.engine import wait
 from ..node.host import Host, Output
 from .boot_loader import require_boot_loader

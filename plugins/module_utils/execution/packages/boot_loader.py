@@ -8,7 +8,7 @@ import re
 from collections.abc import Collection
 
 from ...api.errors import Blocked
-from ...model.quantity import join_with_and
+from ...common.quantity import join_with_and
 from ..node.host import Host
 
 SYSTEMD_BOOT = "systemd-boot"

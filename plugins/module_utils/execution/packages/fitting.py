@@ -13,7 +13,7 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 
-from ...model.hypervisor import KERNEL, Versions, component_of, is_newer, newest_version
+from ...model.software.hypervisor import KERNEL, Versions, component_of, is_newer, newest_version
 from .apt import Apt, InstalledPackages
 from .selection import Selection
 

@@ -10,7 +10,8 @@ from __future__ import annotations
 
 from ...api.errors import Blocked, MobilityError
 from ...api.session import Session
-from ...model.hypervisor import (
+from ...common.ignoring import ignoring
+from ...model.software.hypervisor import (
     MANAGER,
     component_of,
     exceeds_goal,
@@ -20,7 +21,6 @@ from ...model.hypervisor import (
     oldest_version,
     version_series,
 )
-from ...model.ignoring import ignoring
 from .apt import LIST_PACKAGES, Apt, InstalledPackages
 from .fitting import Candidates
 from .selection import Selection

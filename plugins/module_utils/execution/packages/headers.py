@@ -7,8 +7,8 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
-from ...model.hypervisor import newest_version
-from ...model.kernel import kernels_in
+from ...model.software.hypervisor import newest_version
+from ...model.software.kernel import kernels_in
 from .apt import Apt, InstalledPackages, PendingUpgrade
 
 _META_PACKAGE = re.compile(r"proxmox-headers-\d+\.\d+|proxmox-default-headers")

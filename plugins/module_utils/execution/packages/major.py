@@ -12,11 +12,11 @@ from shlex import quote
 
 from ...api.errors import Blocked
 from ...api.session import Session
-from ...model.apt_sources import ENTERPRISE, ENTERPRISE_DISABLED, OLD, convert_sources, uses_release
-from ...model.backports import PINNING_TOOL, PORTS_BY_KIND
-from ...model.grouped import group_by_key
-from ...model.propstring import parse_bool
-from ...model.quantity import join_with_and, singular_or_plural
+from ...common.grouped import group_by_key
+from ...common.propstring import parse_bool
+from ...common.quantity import join_with_and, singular_or_plural
+from ...model.software.apt_sources import ENTERPRISE, ENTERPRISE_DISABLED, OLD, convert_sources, uses_release
+from ...model.software.backports import PINNING_TOOL, PORTS_BY_KIND
 from .apt import Apt, InstalledPackages
 from .boot_loader import SYSTEMD_BOOT
 from .checklist import ACCEPT, checklist, is_accepted

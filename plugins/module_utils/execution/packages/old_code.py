@@ -9,9 +9,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from ...api.errors import MobilityError
-from ...model.boot_time import parse_boot_seconds
-from ...model.kernel import kernel_to_boot
-from ...model.old_code import OldCode, boot_packages, parse_needrestart
+from ...model.software.boot_time import parse_boot_seconds
+from ...model.software.kernel import kernel_to_boot
+from ...model.software.old_code import OldCode, boot_packages, parse_needrestart
 from ..node.host import Host, Output
 from ..node.processes import LIST_GUESTS
 

@@ -11,14 +11,21 @@ from typing import Any
 
 from ...api.errors import ApiError, Blocked, Invalid, MobilityError, PermissionDenied, TaskFailed
 from ...api.session import Session
-from ...model.apt_sources import NEW, OLD, has_proxmox_source, uses_release
-from ...model.hypervisor import MANAGER, Versions, exceeds_goal, hypervisor_versions, newest_version, why_invalid
-from ...model.ignoring import ignoring
-from ...model.kernel import kernel_to_boot, kernels_in, listed_kernels, pinned_kernel
-from ...model.old_code import QEMU_PACKAGE, boot_packages
-from ...model.quantity import format_short_list
-from ...model.release import parse_version
-from ...model.version import is_older_version
+from ...common.ignoring import ignoring
+from ...common.quantity import format_short_list
+from ...model.software.apt_sources import NEW, OLD, has_proxmox_source, uses_release
+from ...model.software.hypervisor import (
+    MANAGER,
+    Versions,
+    exceeds_goal,
+    hypervisor_versions,
+    newest_version,
+    why_invalid,
+)
+from ...model.software.kernel import kernel_to_boot, kernels_in, listed_kernels, pinned_kernel
+from ...model.software.old_code import QEMU_PACKAGE, boot_packages
+from ...model.software.release import parse_version
+from ...model.software.version import is_older_version
 from ...work.engine import wait
 from ...work.report import SILENT, Report
 from ..node.ceph import read_ceph_of

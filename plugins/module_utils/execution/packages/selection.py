@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 
 from ...api.errors import Blocked
-from ...model.hypervisor import (
+from ...model.software.hypervisor import (
     KERNEL,
     MANAGER,
     Versions,
@@ -21,8 +21,8 @@ from ...model.hypervisor import (
     is_newer,
     newest_version,
 )
-from ...model.kernel import kernels_in, listed_kernels
-from ...model.old_code import QEMU_PACKAGE
+from ...model.software.kernel import kernels_in, listed_kernels
+from ...model.software.old_code import QEMU_PACKAGE
 from .apt import Apt, InstalledPackages, PendingUpgrade
 from .headers import kernel_of, without_headers
 

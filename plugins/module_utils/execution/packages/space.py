@@ -9,8 +9,8 @@ import shlex
 from collections import Counter
 
 from ...api.errors import Blocked
-from ...model.kernel import kernels_in
-from ...model.quantity import format_size
+from ...common.quantity import format_size
+from ...model.software.kernel import kernels_in
 from .apt import Apt, PendingUpgrade
 
 RESERVE_BYTES = 256 * 2**20

@@ -9,12 +9,12 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Any
 
-from ...model.backup import guest_type_of_backup, match_copy_to_guest
-from ...model.guest_config import config_path, parse_guest_config, values_at_start
-from ...model.identity import Sameness, compare_identities
-from ...model.record import format_utc
-from ...model.storage import DISK_CONTENT, Storage, accepted_disk_content
-from ...model.storage_types import ZFS
+from ...model.guests.backup import guest_type_of_backup, match_copy_to_guest
+from ...model.guests.guest_config import config_path, parse_guest_config, values_at_start
+from ...model.guests.identity import Sameness, compare_identities
+from ...model.records.record import format_utc
+from ...model.storage.storage_types import ZFS
+from ...model.storage.storages import DISK_CONTENT, Storage, accepted_disk_content
 from ...planning.offsite.copies import offsite_copies, unread_servers
 from ...planning.recovery.plan import Casualty
 from ..guest.identity import read_deletions

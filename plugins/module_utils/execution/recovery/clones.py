@@ -6,10 +6,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from ...model.datasets import Dataset, NodeDatasets
-from ...model.storage import SeenVolume
-from ...model.storage_types import ZFS
-from ...model.unused import VolumeUse, VolumeUsers
+from ...model.storage.storage_types import ZFS
+from ...model.storage.storages import SeenVolume
+from ...model.verdicts.unused import VolumeUse, VolumeUsers
+from ...model.zfs.datasets import Dataset, NodeDatasets
 from .context import Recovery, read_state
 
 

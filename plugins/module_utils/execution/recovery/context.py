@@ -12,13 +12,13 @@ from typing import Any
 from ...api import read
 from ...api.errors import Conflict, Lost
 from ...api.session import Session
+from ...common.codec import serialize
+from ...common.quantity import format_short_list
 from ...inputs.guests import select_guests
-from ...model.cluster import Guest
-from ...model.codec import serialize
-from ...model.guest_config import config_path
-from ...model.quantity import format_short_list
-from ...model.record import HELD, RecordedGuest, RecordFlag, WorkRecord
-from ...model.recovery import AWAITED, FROM_HA, KIND, RecoveryPhase, held_jobs, is_retiring
+from ...model.cluster.resources import Guest
+from ...model.guests.guest_config import config_path
+from ...model.records.record import HELD, RecordedGuest, RecordFlag, WorkRecord
+from ...model.records.recovery import AWAITED, FROM_HA, KIND, RecoveryPhase, held_jobs, is_retiring
 from ...model.state import ClusterState
 from ...planning.recovery.plan import Casualty, parse_casualty
 from ...work.record import Lease, Records

@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterator
 from dataclasses import replace
 from typing import NamedTuple
 
-from ...model.datasets import Dataset, NodeDatasets
+from ...model.zfs.datasets import Dataset, NodeDatasets
 from ..zfs.output import parse_holds
 from .shell import ClusterShell
 

@@ -7,10 +7,10 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from ...api.errors import Lost
-from ...model.datasets import Dataset, NodeDatasets, locked_roots
-from ...model.disk import Disk, volume_name
-from ...model.guest_config import GuestConfig
-from ...model.recovery import local_disks
+from ...model.guests.guest_config import GuestConfig
+from ...model.records.recovery import local_disks
+from ...model.storage.disk import Disk, volume_name
+from ...model.zfs.datasets import Dataset, NodeDatasets, locked_roots
 from ...planning.recovery.plan import dataset_name
 from .context import Recovery
 from .details import with_details

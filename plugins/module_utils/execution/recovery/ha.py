@@ -13,10 +13,10 @@ from ...api.task_list import (
     STARTS,
     guest_history,
 )
-from ...model.cluster import Guest
-from ...model.ha import RECOVERING
-from ...model.quantity import format_duration, format_short_list
-from ...model.recovery import taken_from_ha
+from ...common.quantity import format_duration, format_short_list
+from ...model.cluster.resources import Guest
+from ...model.ha.manager import RECOVERING
+from ...model.records.recovery import taken_from_ha
 from ...planning.recovery.misplaced import Misplaced
 from ...work.engine import wait
 from ..locate import read_resources

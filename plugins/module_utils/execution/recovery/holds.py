@@ -10,13 +10,13 @@ from functools import cache, partial
 
 from ...api import read
 from ...api.errors import ApiError, Lost, TaskFailed
-from ...model.cluster import Guest
-from ...model.ignoring import ignoring
-from ...model.quantity import format_count, format_short_list
-from ...model.record import RecordedGuest
-from ...model.recovery import awaited_jobs, held_jobs, holding_recovery_node, unsaved_copies, with_holder
-from ...model.replica import judge_replica
-from ...model.replication import ReplicationJob
+from ...common.ignoring import ignoring
+from ...common.quantity import format_count, format_short_list
+from ...model.cluster.resources import Guest
+from ...model.records.record import RecordedGuest
+from ...model.records.recovery import awaited_jobs, held_jobs, holding_recovery_node, unsaved_copies, with_holder
+from ...model.replication.jobs import ReplicationJob
+from ...model.verdicts.replica import judge_replica
 from ...planning.recovery.plan import Rescue
 from ...planning.replication.replica_set import JobChange, effective_jobs
 from ..replication.writes import write_job_change

@@ -8,10 +8,10 @@ from collections.abc import Iterable
 from functools import cache, partial
 
 from ...api.errors import Lost
-from ...model.datasets import locked_roots
-from ...model.disk import DiskKind
-from ...model.ignoring import log_ignored
-from ...model.replica_failure import load_key_command
+from ...common.ignoring import log_ignored
+from ...model.replication.replica_failure import load_key_command
+from ...model.storage.disk import DiskKind
+from ...model.zfs.datasets import locked_roots
 from ...planning.recovery.plan import Casualty, dataset_name
 from .context import Recovery
 

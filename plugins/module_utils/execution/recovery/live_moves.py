@@ -13,9 +13,9 @@ from ...api.errors import ApiError
 from ...api.task_list import (
     guest_history,
 )
-from ...model.datasets import Dataset, NodeDatasets
-from ...model.guest_config import GuestConfig
-from ...model.recovery import held_jobs
+from ...model.guests.guest_config import GuestConfig
+from ...model.records.recovery import held_jobs
+from ...model.zfs.datasets import Dataset, NodeDatasets
 from ...planning.recovery.live_move import are_of_one_time, end_of_move
 from ...planning.recovery.plan import dataset_name
 from ...planning.recovery.shutdown import PastTask

@@ -15,13 +15,13 @@ from ...api.task_list import (
     STARTS,
     guest_history,
 )
-from ...model.cluster import Guest
-from ...model.guest_config import config_path
-from ...model.ha_config import allowed_nodes
-from ...model.ignoring import log_ignored
-from ...model.quantity import join_with_and
-from ...model.recovery import local_disks, taken_from_ha
-from ...model.replica_failure import load_key_command
+from ...common.ignoring import log_ignored
+from ...common.quantity import join_with_and
+from ...model.cluster.resources import Guest
+from ...model.guests.guest_config import config_path
+from ...model.ha.ha_config import allowed_nodes
+from ...model.records.recovery import local_disks, taken_from_ha
+from ...model.replication.replica_failure import load_key_command
 from ...model.state import ClusterState
 from ...planning.recovery.misplaced import Misplaced, has_own_data, jobs_that_forgot
 from ...planning.recovery.plan import Casualty

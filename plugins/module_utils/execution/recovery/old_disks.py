@@ -13,12 +13,12 @@ from dataclasses import dataclass
 from functools import cached_property, partial
 
 from ...api.errors import Blocked, TaskFailed
-from ...model.cluster import Guest
-from ...model.datasets import Dataset, NodeDatasets, PoolRoom, SpaceNeed, locked_roots, unpin_commands
-from ...model.grouped import group_by_key
-from ...model.ha import MOVING
-from ...model.quantity import format_short_list, format_size, join_with_and
-from ...model.replica_failure import load_key_command
+from ...common.grouped import group_by_key
+from ...common.quantity import format_short_list, format_size, join_with_and
+from ...model.cluster.resources import Guest
+from ...model.ha.manager import MOVING
+from ...model.replication.replica_failure import load_key_command
+from ...model.zfs.datasets import Dataset, NodeDatasets, PoolRoom, SpaceNeed, locked_roots, unpin_commands
 from ...planning.recovery.old_disks import Command, OldDisk, drop_reservation_commands, plan_old_disk
 from ...planning.recovery.plan import dataset_name
 from ..volume_gate import require_replica_unused

@@ -12,9 +12,9 @@ from collections.abc import Callable, Collection, Iterable
 from functools import cache
 
 from ...api.errors import Lost
-from ...model.quantity import format_count, format_short_list
-from ...model.storage_types import ZFS
-from ...model.streams import (
+from ...common.quantity import format_count, format_short_list
+from ...model.storage.storage_types import ZFS
+from ...model.zfs.streams import (
     LIST_STREAMS,
     StreamReceiver,
     disks_being_rolled_back,

@@ -14,13 +14,13 @@ from functools import partial
 
 from ...api import read
 from ...api.errors import Blocked, Conflict, Lost
-from ...model.cluster import Guest
-from ...model.grouped import group_by_key
-from ...model.left_behind import failback_command
-from ...model.mapped_devices import wanted_device_counts
-from ...model.quantity import format_count, format_short_list, format_size, join_with_and
-from ...model.record import RecordedGuest, format_utc
-from ...model.recovery import held_jobs, recover_node_command, unsaved_copies
+from ...common.grouped import group_by_key
+from ...common.quantity import format_count, format_short_list, format_size, join_with_and
+from ...model.cluster.resources import Guest
+from ...model.moves.mapped_devices import wanted_device_counts
+from ...model.records.left_behind import failback_command
+from ...model.records.record import RecordedGuest, format_utc
+from ...model.records.recovery import held_jobs, recover_node_command, unsaved_copies
 from ...planning.recovery.ha import guests_with_failback, stuck_manager_messages
 from ...planning.recovery.misplaced import Misplaced, with_guests_on
 from ...planning.recovery.plan import Casualty, Rescue, RescuePlanner, RescuePolicy

@@ -11,12 +11,12 @@ from dataclasses import replace
 from functools import partial
 
 from ...api import read
-from ...model.datasets import Dataset, lacking_space
-from ...model.quantity import format_short_list
-from ...model.recovery import held_jobs, with_holder
-from ...model.replica import dataset_of, judge_replica, replicated_disks, volumes_on_target
-from ...model.replication import ReplicationJob
+from ...common.quantity import format_short_list
+from ...model.records.recovery import held_jobs, with_holder
+from ...model.replication.jobs import ReplicationJob
 from ...model.state import ClusterState
+from ...model.verdicts.replica import dataset_of, judge_replica, replicated_disks, volumes_on_target
+from ...model.zfs.datasets import Dataset, lacking_space
 from . import holds
 from .context import Recovery
 from .replicas import await_copies, with_evidence

@@ -8,7 +8,7 @@ from collections.abc import Collection
 
 from ...api.errors import Conflict
 from ...checks.left_behind import enable_failback_command
-from ...model.left_behind import (
+from ...model.records.left_behind import (
     DATASET,
     FAILBACK,
     LIST_DATASETS,
@@ -17,8 +17,8 @@ from ...model.left_behind import (
     kept_datasets,
     recorded_leftovers,
 )
-from ...model.notes import NoteKind
-from ...model.record import REMINDER, printable_line
+from ...model.records.notes import NoteKind
+from ...model.records.record import REMINDER, printable_line
 from .context import Recovery
 
 

@@ -11,12 +11,12 @@ from functools import partial
 from ...api import read
 from ...api.errors import Lost
 from ...api.replication_log import read_failure
-from ...model.ignoring import ignoring
-from ...model.quantity import format_short_list
-from ...model.replica import Replica, judge_replica
-from ...model.replica_evidence import ReplicaEvidence
-from ...model.replication import ReplicationJob
+from ...common.ignoring import ignoring
+from ...common.quantity import format_short_list
+from ...model.replication.jobs import ReplicationJob
+from ...model.replication.replica_evidence import ReplicaEvidence
 from ...model.state import ClusterState
+from ...model.verdicts.replica import Replica, judge_replica
 from ...work.engine import wait
 from ..replication.runs import POLL, AwaitedRun, RunOutcome
 from .context import Recovery

@@ -9,9 +9,9 @@ from collections.abc import Iterator, Mapping
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
-from ...model.cluster import Guest
-from ...model.quantity import format_count, format_duration, format_size, join_with_and
-from ...model.record import format_utc
+from ...common.quantity import format_count, format_duration, format_size, join_with_and
+from ...model.cluster.resources import Guest
+from ...model.records.record import format_utc
 from ...planning.recovery.old_disks import OldDisk
 from ...planning.recovery.plan import Rescue
 

@@ -11,8 +11,8 @@ from functools import partial
 
 from ...api import read
 from ...api.errors import ApiError, Blocked
-from ...model.quantity import format_count, format_short_list
-from ...model.recovery import held_jobs, recover_node_command, unsaved_copies
+from ...common.quantity import format_count, format_short_list
+from ...model.records.recovery import held_jobs, recover_node_command, unsaved_copies
 from ...planning.recovery.leftovers import references_to_node, two_node_warning
 from ...work.engine import wait
 from ..node.ceph import read_ceph_of

@@ -12,12 +12,12 @@ from ...api.errors import Blocked
 from ...checks.media import CLOUDINIT_NAME
 from ...checks.nodes import CORDONED
 from ...checks.replication import HELD
-from ...model.cluster import Guest
-from ...model.pending_undo import deferred_returns
-from ...model.quantity import format_short_list, singular_or_plural
-from ...model.record import cordoned_nodes
-from ...model.recovery import awaited_jobs, held_jobs, holding_recovery_node, unsaved_copies
-from ...model.replication import ReplicationJob
+from ...common.quantity import format_short_list, singular_or_plural
+from ...model.cluster.resources import Guest
+from ...model.records.record import cordoned_nodes
+from ...model.records.recovery import awaited_jobs, held_jobs, holding_recovery_node, unsaved_copies
+from ...model.replication.jobs import ReplicationJob
+from ...model.verdicts.pending_undo import deferred_returns
 from ...work.report import SILENT
 from ..executor.several import migrate_all
 from ..move.policy import resolve_placement

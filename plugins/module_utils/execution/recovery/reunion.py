@@ -12,8 +12,8 @@ from functools import partial
 from ...api import read
 from ...api.errors import Lost
 from ...api.task_list import DELETIONS, MIGRATIONS, STARTS
-from ...model.ignoring import ignoring
-from ...model.recovery import holding_recovery_node, restore_warning, unsaved_copies
+from ...common.ignoring import ignoring
+from ...model.records.recovery import holding_recovery_node, restore_warning, unsaved_copies
 from ...planning.recovery.misplaced import Holder, Misplaced, Traces, choose_holder
 from ...planning.recovery.plan import Rescue, RescuePolicy
 from ...planning.recovery.shutdown import PastTask

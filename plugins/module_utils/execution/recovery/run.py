@@ -11,13 +11,13 @@ from typing import Any
 
 from ...api.errors import Invalid, MobilityError, TaskFailed
 from ...api.session import Session
-from ...model.cluster import Node, Resources
-from ...model.final_state import GuestStart, describe_failed_guests
-from ...model.quantity import and_more, format_short_list
-from ...model.record import WorkRecord
-from ...model.recovery import KIND, held_jobs, holding_recovery_node, taken_from_ha, with_holder
-from ...model.spelling import match_ignoring_case
+from ...common.quantity import and_more, format_short_list
+from ...common.spelling import match_ignoring_case
+from ...model.cluster.resources import Node, Resources
+from ...model.records.record import WorkRecord
+from ...model.records.recovery import KIND, held_jobs, holding_recovery_node, taken_from_ha, with_holder
 from ...model.state import ClusterState
+from ...model.verdicts.final_state import GuestStart, describe_failed_guests
 from ...planning.replication.replica_set import JobChange
 from ...work.record import Records
 from ...work.report import SILENT, Report

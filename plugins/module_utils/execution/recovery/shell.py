@@ -13,9 +13,9 @@ from typing import Any
 
 from ...api.errors import Lost, MobilityError
 from ...api.session import Session
-from ...model.datasets import Dataset, list_datasets_command, parse_datasets
 from ...model.state import ClusterState
-from ...model.storage_types import ZFS
+from ...model.storage.storage_types import ZFS
+from ...model.zfs.datasets import Dataset, list_datasets_command, parse_datasets
 from ..node.host import Argv, Host, Output
 from ..node.processes import LIST_GUESTS, running_guests
 from ..node.shell import ssh_command_to_node

@@ -10,12 +10,12 @@ from functools import partial
 
 from ...api import read
 from ...api.errors import PermissionDenied, TaskFailed
-from ...model.cluster import Guest
-from ...model.datasets import locked_roots
-from ...model.guest_config import config_path
-from ...model.record import RecordedGuest
-from ...model.recovery import taken_from_ha
-from ...model.replica_failure import load_key_command
+from ...model.cluster.resources import Guest
+from ...model.guests.guest_config import config_path
+from ...model.records.record import RecordedGuest
+from ...model.records.recovery import taken_from_ha
+from ...model.replication.replica_failure import load_key_command
+from ...model.zfs.datasets import locked_roots
 from ...planning.recovery.plan import Casualty, dataset_name
 from ...work.engine import WorkGroup, poll_until_over, wait
 from ...work.report import Row

@@ -8,7 +8,7 @@ import shlex
 from functools import partial
 
 from ...api.errors import Blocked
-from ...model.guest_config import config_path
+from ...model.guests.guest_config import config_path
 from ...planning.recovery.plan import Rescue
 from ...planning.recovery.rollback import rollback_commands
 from ..volume_gate import require_replica_unused

@@ -19,7 +19,7 @@ from ...api.task_list import (
     search_tasks,
 )
 from ...api.upid import Upid
-from ...model.cluster import Guest
+from ...model.cluster.resources import Guest
 
 _TUNNEL = re.compile(r"remote: started tunnel worker '(UPID:\S+)'")
 _SWITCH = re.compile(r'tunnel: -> sending command "(resume|unlock)"|stopping NBD|migration finished successfully')

@@ -8,10 +8,10 @@ from typing import Any
 
 from ...api import read
 from ...api.errors import NotFound
-from ...model.backup import parse_backup_job
-from ...model.cluster import Guest
-from ...model.propstring import parse_properties
-from ...model.storage import accepted_disk_content
+from ...common.propstring import parse_properties
+from ...model.cluster.resources import Guest
+from ...model.guests.backup import parse_backup_job
+from ...model.storage.storages import accepted_disk_content
 from ..rights import read_rights
 from .side import Side
 

@@ -12,13 +12,13 @@ from typing import Any
 from ...api import read
 from ...api.errors import ApiError, Modified, NotFound, TimedOut
 from ...api.session import Session
-from ...model.backup import BackupJob
-from ...model.cluster import Guest
-from ...model.ha_config import HaRule, parse_ha_rule
-from ...model.ignoring import log_ignored
-from ...model.quantity import format_duration
-from ...model.remote import Belongings
-from ...model.replication import ReplicationJob
+from ...common.ignoring import log_ignored
+from ...common.quantity import format_duration
+from ...model.cluster.resources import Guest
+from ...model.guests.backup import BackupJob
+from ...model.ha.ha_config import HaRule, parse_ha_rule
+from ...model.moves.remote import Belongings
+from ...model.replication.jobs import ReplicationJob
 from ...planning.remote.rebuild import TOGETHER_OR_APART
 from ...planning.replication.replica_set import JobChange
 from ...work.steps import Steps

@@ -11,11 +11,11 @@ from dataclasses import dataclass
 
 from ...api.errors import Conflict
 from ...api.session import Session
-from ...model.codec import Malformed, deserialize, serialize
-from ...model.ha_config import HaRule
-from ...model.quantity import format_short_list
-from ...model.record import RecordFlag
-from ...model.remote import HA_SETTINGS, Transfer
+from ...common.codec import Malformed, deserialize, serialize
+from ...common.quantity import format_short_list
+from ...model.ha.ha_config import HaRule
+from ...model.moves.remote import HA_SETTINGS, Transfer
+from ...model.records.record import RecordFlag
 from ...work.record import Lease, Records
 from .request import RemoteRequest
 

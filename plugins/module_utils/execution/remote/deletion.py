@@ -7,8 +7,8 @@ from __future__ import annotations
 from ...api.task_list import (
     guest_history,
 )
-from ...model.quantity import format_short_list
-from ...model.remote import GuestCopy, Transfer
+from ...common.quantity import format_short_list
+from ...model.moves.remote import GuestCopy, Transfer
 from ..volume_gate import FRESH_IN_WAVE_S, reason_to_keep_guest
 from .attempt import Attempt, read_reception
 from .side import Side

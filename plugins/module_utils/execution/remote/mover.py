@@ -12,7 +12,7 @@ from ...api.errors import Conflict, MaybeSent, MobilityError, TimedOut
 from ...api.progress import Progress
 from ...api.tasks import TaskLog
 from ...api.upid import Upid
-from ...model.remote import Departure, Transfer
+from ...model.moves.remote import Departure, Transfer
 from ...work.owner import NotOwner
 from ...work.report import Row
 from ...work.steps import StepRunner, Steps

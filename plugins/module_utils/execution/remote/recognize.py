@@ -17,11 +17,11 @@ from ...api.task_list import (
     search_tasks,
 )
 from ...api.upid import Upid
+from ...common.ignoring import ignoring, log_ignored
 from ...inputs.guests import parse_guests, select_guests
-from ...model.cluster import Guest
-from ...model.ignoring import ignoring, log_ignored
-from ...model.remote import Transfer
-from ...model.thresholds import Thresholds
+from ...model.cluster.resources import Guest
+from ...model.cluster.thresholds import Thresholds
+from ...model.moves.remote import Transfer
 from ...planning.placement.capacity import Ledger
 from ...planning.remote.rebuild import Rebuild
 from .attempt import Attempt, newest_attempt, read_reception

@@ -9,8 +9,8 @@ from collections.abc import Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
-from ...model.quantity import format_count, join_with_and
-from ...model.remote import Transfer
+from ...common.quantity import format_count, join_with_and
+from ...model.moves.remote import Transfer
 
 GOOD = ("moved", "there", "planned")
 _STATES = {

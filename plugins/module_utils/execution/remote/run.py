@@ -15,10 +15,10 @@ from ...api.errors import Blocked, MobilityError, NodeUnreachable, NoQuorum, Tas
 from ...api.session import Session
 from ...checks.finding import Finding
 from ...checks.remote import SOURCE_KEPT
-from ...model.cluster import Guest
-from ...model.final_state import End, GuestStart, start_instructions
-from ...model.ignoring import ignoring
-from ...model.quantity import format_count
+from ...common.ignoring import ignoring
+from ...common.quantity import format_count
+from ...model.cluster.resources import Guest
+from ...model.verdicts.final_state import End, GuestStart, start_instructions
 from ...planning.placement.options import Options
 from ...planning.remote.plan import PlannedTransfer, RemotePlanner
 from ...planning.remote.rebuild import TOGETHER_OR_APART

@@ -10,12 +10,12 @@ from functools import partial
 
 from ...api import read, tasks
 from ...api.errors import ApiError, Lost, MaybeSent, MobilityError, TaskFailed
-from ...model.backup import BackupJob
-from ...model.cluster import Guest
-from ...model.ignoring import ignoring
-from ...model.propstring import parse_list
-from ...model.remote import GuestCopy, Transfer
-from ...model.storage import accepted_disk_content
+from ...common.ignoring import ignoring
+from ...common.propstring import parse_list
+from ...model.cluster.resources import Guest
+from ...model.guests.backup import BackupJob
+from ...model.moves.remote import GuestCopy, Transfer
+from ...model.storage.storages import accepted_disk_content
 from ...work.owner import NotOwner
 from ...work.steps import ClusterSteps, Steps
 from ..guest.start import start_guest

@@ -11,11 +11,11 @@ from typing import Any
 from ...api import read
 from ...api.errors import Locked, MaybeSent, MobilityError, Modified, NodeUnreachable, NotFound
 from ...api.session import Session
-from ...model.cluster import Guest
-from ...model.condition import guest_status
-from ...model.guest_config import parse_guest_config
-from ...model.ignoring import ignoring
-from ...model.remote import GuestCopy
+from ...common.ignoring import ignoring
+from ...model.cluster.condition import guest_status
+from ...model.cluster.resources import Guest
+from ...model.guests.guest_config import parse_guest_config
+from ...model.moves.remote import GuestCopy
 from ...work.steps import ClusterSteps, Steps
 from ..controller import is_controller
 from ..datacenter.newest_node import newest_first

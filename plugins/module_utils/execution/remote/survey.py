@@ -15,16 +15,16 @@ from ...api.errors import ApiError, Invalid, MobilityError, NodeUnreachable, Not
 from ...checks.finding import Finding
 from ...checks.nodes import UNREAD, unread_facts
 from ...checks.remote import UNREACHABLE
-from ...model.cluster import Guest, Node
-from ...model.disk_move import StoredVolume
-from ...model.grouped import group_by_key
-from ...model.ha_config import HaRule
-from ...model.identity import is_copy
-from ...model.ignoring import ignoring, log_ignored
-from ...model.propstring import parse_bool
-from ...model.remote import HA_SETTINGS, Belongings, ClusterFacts, Departure, GuestCopy
-from ...model.replication import ReplicationJob
-from ...model.spelling import match_ignoring_case, suggest_name
+from ...common.grouped import group_by_key
+from ...common.ignoring import ignoring, log_ignored
+from ...common.propstring import parse_bool
+from ...common.spelling import match_ignoring_case, suggest_name
+from ...model.cluster.resources import Guest, Node
+from ...model.guests.identity import is_copy
+from ...model.ha.ha_config import HaRule
+from ...model.moves.disk_move import StoredVolume
+from ...model.moves.remote import HA_SETTINGS, Belongings, ClusterFacts, Departure, GuestCopy
+from ...model.replication.jobs import ReplicationJob
 from ...planning.remote.rebuild import TOGETHER_OR_APART
 from ..replication.policy import RESOURCES, RULES
 from ..rights import read_rights, require_privileges

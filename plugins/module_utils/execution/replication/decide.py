@@ -24,11 +24,11 @@ from ...api.task_list import (
 )
 from ...checks.finding import Severity
 from ...checks.replication_jobs import new_job_obstacles
-from ...model.cluster import Guest, Resources
-from ...model.ignoring import ignoring
-from ...model.recovery import holding_recovery_node
-from ...model.replication import ReplicationJob
-from ...model.schedule import is_same_schedule
+from ...common.ignoring import ignoring
+from ...model.cluster.resources import Guest, Resources
+from ...model.records.recovery import holding_recovery_node
+from ...model.replication.jobs import ReplicationJob
+from ...model.replication.schedule import is_same_schedule
 from ...model.state import ClusterState
 from ...planning.replication.replica_set import GuestPlan, plan_guest_jobs
 from ..changes import refuse_blocking

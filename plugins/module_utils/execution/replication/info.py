@@ -19,13 +19,13 @@ from ...api.read import cluster_time, replication_jobs
 from ...api.replication_log import read_job_log
 from ...api.session import Session
 from ...checks.replication import check_drill_guests
-from ...model.cluster import Guest, Resources
-from ...model.grouped import group_by_key
-from ...model.offsite import noted_offsite_jobs
-from ...model.propstring import natural_item_key, natural_sort_key, parse_size
-from ...model.replica import judge_replica
-from ...model.replication import ReplicationJob, parse_replication_job
+from ...common.grouped import group_by_key
+from ...common.propstring import natural_item_key, natural_sort_key, parse_size
+from ...model.cluster.resources import Guest, Resources
+from ...model.records.offsite import noted_offsite_jobs
+from ...model.replication.jobs import ReplicationJob, parse_replication_job
 from ...model.state import ClusterState
+from ...model.verdicts.replica import judge_replica
 from ...planning.failover.copies import PARTS, Start, Starts
 from ...planning.offsite.copies import offsite_copies, offsite_guests, unread_servers
 from ...planning.replication.freshness import AgeLimits, Freshness, JobState, Run, judge_freshness, worst_state

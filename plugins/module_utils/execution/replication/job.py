@@ -16,10 +16,10 @@ from ...api.read import cluster_time
 from ...api.replication_log import read_failure
 from ...api.session import Session
 from ...checks.locks import stale_lock_remedy
-from ...model.ignoring import log_ignored
-from ...model.replica import Replica, judge_replica
-from ...model.replication import ReplicationJob
+from ...common.ignoring import log_ignored
+from ...model.replication.jobs import ReplicationJob
 from ...model.state import ClusterState
+from ...model.verdicts.replica import Replica, judge_replica
 from ...planning.replication.repair import ReplicaRepair
 from ...planning.replication.replica_set import (
     GuestPlan,

@@ -18,13 +18,13 @@ from ...api.errors import MobilityError, NotImplementedByRelease
 from ...api.session import Session
 from ...checks.finding import Finding, Severity
 from ...checks.replication_jobs import UNSUPPORTED, new_job_obstacles
+from ...common.ignoring import log_ignored
+from ...common.quantity import format_count
 from ...compat.ha_groups import GROUPS, create_groups
-from ...model.cluster import Resources, describe_unnamed_guests
-from ...model.ha_config import HaResource, HaRule, parse_groups_as_rules, parse_ha_resource, parse_ha_rule
-from ...model.ignoring import log_ignored
-from ...model.quantity import format_count
-from ...model.replica import Replica
-from ...model.replication import ReplicationJob
+from ...model.cluster.resources import Resources, describe_unnamed_guests
+from ...model.ha.ha_config import HaResource, HaRule, parse_groups_as_rules, parse_ha_resource, parse_ha_rule
+from ...model.replication.jobs import ReplicationJob
+from ...model.verdicts.replica import Replica
 from ...planning.replication.ha_rules import HaJudgement, plan_replica_ha_rules
 from ...planning.replication.policy import PolicyRule, plan_policy
 from ...planning.replication.replica_set import GuestPlan, JobChange, diff_of_jobs, job_ids_by_change, job_plan_warnings

@@ -10,9 +10,9 @@ from functools import partial
 from typing import Any
 
 from ...api.session import Session
-from ...model.cluster import Guest, Resources
-from ...model.replica import Replica, judge_replica
-from ...model.replication import parse_replication_job
+from ...model.cluster.resources import Guest, Resources
+from ...model.replication.jobs import parse_replication_job
+from ...model.verdicts.replica import Replica, judge_replica
 from ...planning.replication.repair import ReplicaRepair
 from ...planning.replication.replica_set import GuestPlan
 from ...work.report import Report

@@ -11,7 +11,7 @@ from typing import Any
 from ...api.errors import Invalid
 from ...api.session import Session
 from ...inputs.guests import GuestIndex, parse_guests
-from ...model.cluster import Guest
+from ...model.cluster.resources import Guest
 from ...model.snapshot import serialize_snapshot
 from ...planning.replication.policy import PolicyRule
 from ..selector import Selector

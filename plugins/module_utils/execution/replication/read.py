@@ -24,16 +24,16 @@ from ...checks.replication_jobs import (
     check_replica_gaps,
     missing_origin_finding,
 )
-from ...model.cluster import Guest, Resources
-from ...model.disk import Disk, owner_of
-from ...model.ignoring import ignoring, log_ignored
-from ...model.quantity import join_with_and, singular_or_plural
-from ...model.release import NEWEST_KNOWN, parse_version
-from ...model.replica import Replica, judge_replica, replicated_disks, volumes_on_target
-from ...model.replication import ReplicationJob
-from ...model.schedule import longest_gap, parse_schedule
+from ...common.ignoring import ignoring, log_ignored
+from ...common.quantity import join_with_and, singular_or_plural
+from ...model.cluster.resources import Guest, Resources
+from ...model.replication.jobs import ReplicationJob
+from ...model.replication.schedule import longest_gap, parse_schedule
+from ...model.software.release import NEWEST_KNOWN, parse_version
 from ...model.state import ClusterState
-from ...model.zfs_space import SpaceNeed
+from ...model.storage.disk import Disk, owner_of
+from ...model.verdicts.replica import Replica, judge_replica, replicated_disks, volumes_on_target
+from ...model.zfs.zfs_space import SpaceNeed
 from ...planning.replication.replica_set import GuestPlan, effective_jobs
 from ..rights import read_rights, require_privileges
 from ..selector import Selector

@@ -11,14 +11,14 @@ from ...api import read
 from ...api.errors import Blocked, Conflict, MobilityError, NotFound, TaskFailed
 from ...api.read import cluster_time
 from ...api.session import Session
-from ...model.left_behind import MOST_REMINDERS, kept_datasets, recorded_leftovers
-from ...model.notes import NoteKind
-from ...model.record import REMINDER
-from ...model.replica import judge_replica
-from ...model.replication import ReplicationJob
+from ...model.records.left_behind import MOST_REMINDERS, kept_datasets, recorded_leftovers
+from ...model.records.notes import NoteKind
+from ...model.records.record import REMINDER
+from ...model.replication.jobs import ReplicationJob
 from ...model.state import ClusterState
-from ...model.streams import receiver_advice
-from ...model.zfs_facts import pool_errors
+from ...model.verdicts.replica import judge_replica
+from ...model.zfs.streams import receiver_advice
+from ...model.zfs.zfs_facts import pool_errors
 from ...planning.replication.repair import HARMLESS_LOCKS, NodeProof, OldVolume, RepairPlanner, ReplicaRepair
 from ...work.engine import wait
 from ...work.record import Records

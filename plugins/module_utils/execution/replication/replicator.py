@@ -16,11 +16,11 @@ from ...api.errors import Conflict, NodeUnreachable, TaskFailed, TimedOut
 from ...api.progress import Progress
 from ...api.replication_log import read_failure, read_job_log
 from ...api.session import Session
-from ...model.cluster import Guest
-from ...model.ignoring import ignoring
-from ...model.replica import Replica, judge_replica
-from ...model.replica_failure import NO_BASE, JobFailure
-from ...model.replication import ReplicationJob
+from ...common.ignoring import ignoring
+from ...model.cluster.resources import Guest
+from ...model.replication.jobs import ReplicationJob
+from ...model.replication.replica_failure import NO_BASE, JobFailure
+from ...model.verdicts.replica import Replica, judge_replica
 from ...planning.replication.replica_set import GuestPlan, JobChange, job_ids_by_change, pending_removal_warning
 from ...work.report import Row
 from ..locate import read_resources

@@ -14,10 +14,10 @@ from dataclasses import dataclass
 from ...api import read
 from ...api.errors import Locked
 from ...api.session import Session
-from ...model.ignoring import ignoring
-from ...model.quantity import format_short_list
-from ...model.replica import Replica, judge_replica
-from ...model.replication import ReplicationJob
+from ...common.ignoring import ignoring
+from ...common.quantity import format_short_list
+from ...model.replication.jobs import ReplicationJob
+from ...model.verdicts.replica import Replica, judge_replica
 from ...work.engine import wait
 from ...work.report import Report
 from ..locate import read_resources

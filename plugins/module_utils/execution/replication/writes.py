@@ -10,10 +10,10 @@ from typing import Any
 from ...api import read
 from ...api.errors import ApiError, Conflict, Locked, MaybeSent, MobilityError, TransientError
 from ...api.session import Session
-from ...model.ignoring import log_ignored
-from ...model.pending_undo import why_setting_is_held
-from ...model.record import HELD
-from ...model.replication import ReplicationJob
+from ...common.ignoring import log_ignored
+from ...model.records.record import HELD
+from ...model.replication.jobs import ReplicationJob
+from ...model.verdicts.pending_undo import why_setting_is_held
 from ...planning.replication.replica_set import JobChange
 from ...work.record import Records
 from ..volume_gate import FRESH_S, require_replica_unused

@@ -6,8 +6,8 @@ from __future__ import annotations
 
 from ...api.errors import ApiError
 from ...api.session import Session
-from ...model.cluster import Guest
-from ...model.ignoring import log_ignored
+from ...common.ignoring import log_ignored
+from ...model.cluster.resources import Guest
 
 
 class AgentAddresses:

@@ -7,8 +7,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 
 from ...api.errors import ApiError
-from ...model.ceph import Ceph
-from ...model.node_facts import NodeFacts
+from ...model.cluster.ceph import Ceph
+from ...model.cluster.node_facts import NodeFacts
 from ..node.ceph import read_ceph
 from .reader import Reader
 

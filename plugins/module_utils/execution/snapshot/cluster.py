@@ -16,22 +16,22 @@ from ...api.task_list import (
     TaskList,
     cluster_tasks,
 )
-from ...model.backup import parse_backup_job
-from ...model.cluster import Guest
-from ...model.ha import HaStatus, parse_ha_status, sees_quorum
-from ...model.ha_config import HaResource, HaRule, parse_groups_as_rules, parse_ha_resource, parse_ha_rule
-from ...model.ignoring import ignoring
-from ...model.left_behind import recorded_leftovers
-from ...model.mapping import parse_resource_mapping
-from ...model.move_failure import FailedMove
-from ...model.network import parse_vnet, parse_zone
-from ...model.offsite import noted_offsite_jobs
-from ...model.options import parse_cluster_options
-from ...model.propstring import parse_bool, parse_int
-from ...model.record import WorkRecord, current_records, summarize_unfinished_work
-from ...model.replication import ReplicationJob, parse_replication_job
-from ...model.storage import Storage, parse_storage
-from ...model.votes import parse_votes
+from ...common.ignoring import ignoring
+from ...common.propstring import parse_bool, parse_int
+from ...model.cluster.mapping import parse_resource_mapping
+from ...model.cluster.move_failure import FailedMove
+from ...model.cluster.options import parse_cluster_options
+from ...model.cluster.resources import Guest
+from ...model.cluster.votes import parse_votes
+from ...model.guests.backup import parse_backup_job
+from ...model.ha.ha_config import HaResource, HaRule, parse_groups_as_rules, parse_ha_resource, parse_ha_rule
+from ...model.ha.manager import HaStatus, parse_ha_status, sees_quorum
+from ...model.network.interfaces import parse_vnet, parse_zone
+from ...model.records.left_behind import recorded_leftovers
+from ...model.records.offsite import noted_offsite_jobs
+from ...model.records.record import WorkRecord, current_records, summarize_unfinished_work
+from ...model.replication.jobs import ReplicationJob, parse_replication_job
+from ...model.storage.storages import Storage, parse_storage
 from ..locate import validated_name
 from ..node.identity import CERTIFICATES, ca_fingerprint
 from ..rights import SHORTENED, Rights

@@ -22,13 +22,13 @@ from functools import partial
 from typing import Any
 
 from ...api.session import Session
-from ...model.cluster import Guest, Node, Resources
-from ...model.grouped import group_by_key
-from ...model.guest_config import GuestConfig
-from ...model.record import cordoned_nodes, with_cordons
+from ...common.grouped import group_by_key
+from ...model.cluster.resources import Guest, Node, Resources
+from ...model.cluster.unknown import Unknown
+from ...model.guests.guest_config import GuestConfig
+from ...model.records.record import cordoned_nodes, with_cordons
 from ...model.state import PARTS, ClusterState
-from ...model.storage import Storage
-from ...model.unknown import Unknown
+from ...model.storage.storages import Storage
 from ..locate import read_resources
 from ..selector import Selector
 from ..zfs.encryption import is_encrypted, locked_by

@@ -10,11 +10,11 @@ from functools import partial
 
 from ...api import read
 from ...api.errors import ApiError
-from ...model.cluster import Guest
-from ...model.discs import drives_in_use, inserted_images, may_hold_vm
-from ...model.guest_config import GuestConfig
-from ...model.ignoring import ignoring
-from ...model.storage import Storage
+from ...common.ignoring import ignoring
+from ...model.cluster.resources import Guest
+from ...model.guests.guest_config import GuestConfig
+from ...model.moves.discs import drives_in_use, inserted_images, may_hold_vm
+from ...model.storage.storages import Storage
 from .reader import Reader
 
 

@@ -15,8 +15,8 @@ from ...api.task_list import (
     TaskList,
 )
 from ...api.tasks import TaskLog
-from ...model.ignoring import ignoring
-from ...model.move_failure import FailedMove, find_symptom
+from ...common.ignoring import ignoring
+from ...model.cluster.move_failure import FailedMove, find_symptom
 from .reader import Reader
 from .transfers import RECENT_FAILURE
 

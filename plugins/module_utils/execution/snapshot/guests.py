@@ -11,8 +11,9 @@ from functools import partial
 from typing import Any
 
 from ...api.errors import NotFound
-from ...model.cluster import Guest, Resources
-from ...model.guest_config import (
+from ...common.ignoring import log_ignored
+from ...model.cluster.resources import Guest, Resources
+from ...model.guests.guest_config import (
     GuestConfig,
     SnapshotDisk,
     apply_pending_changes,
@@ -20,7 +21,6 @@ from ...model.guest_config import (
     pending_disks,
     snapshot_disks,
 )
-from ...model.ignoring import log_ignored
 from ..controller import is_controller
 from ..locate import read_resources
 from .reader import WORKERS, Reader

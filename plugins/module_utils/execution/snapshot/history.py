@@ -17,9 +17,9 @@ from ...api.task_list import (
     search_tasks,
 )
 from ...api.tasks import TaskLog
-from ...model.cluster import Guest, Node
-from ...model.history import ObservedMove
-from ...model.ignoring import log_ignored
+from ...common.ignoring import log_ignored
+from ...model.cluster.history import ObservedMove
+from ...model.cluster.resources import Guest, Node
 from .reader import Reader
 
 

@@ -13,12 +13,12 @@ from functools import partial
 
 from ...api.errors import ApiError
 from ...api.session import Session
-from ...model.disk_move import StoragePlace
-from ...model.guest_config import GuestConfig
-from ...model.ignoring import log_ignored
-from ...model.storage import Storage, StorageStatus
-from ...model.storage_types import ZFS
-from ...model.zfs_space import MOST_PER_BYTE, Layout, layout_of_tree
+from ...common.ignoring import log_ignored
+from ...model.guests.guest_config import GuestConfig
+from ...model.moves.disk_move import StoragePlace
+from ...model.storage.storage_types import ZFS
+from ...model.storage.storages import Storage, StorageStatus
+from ...model.zfs.zfs_space import MOST_PER_BYTE, Layout, layout_of_tree
 from .pool_health import FRESH, read_thin_metadata, recent_health
 from .reader import Reader
 

@@ -9,7 +9,7 @@ from dataclasses import replace
 from ...api.errors import MobilityError, NotFound
 from ...api.session import Session
 from ...checks.links import migration_ports
-from ...model.ignoring import log_ignored
+from ...common.ignoring import log_ignored
 from ...model.state import ClusterState
 from ..node.links import parse_port_speed
 from .replicas import FAILED_LOGINS

@@ -22,13 +22,13 @@ from ...api.read import cluster_time
 from ...api.session import Session
 from ...checks.migration_network import is_in_doubt, node_network
 from ...checks.network import doubtful_bridges, sample_guests_by_nic
-from ...model.cluster import Guest
-from ...model.grouped import group_by_key
-from ...model.guest_config import parse_guest_config
-from ...model.ignoring import ignoring, log_ignored
-from ...model.kernel_network import KernelLink, links_in_report, merge_with_kernel_links, parse_kernel_links
-from ...model.network import parse_interfaces
-from ...model.node_facts import NodeFacts
+from ...common.grouped import group_by_key
+from ...common.ignoring import ignoring, log_ignored
+from ...model.cluster.node_facts import NodeFacts
+from ...model.cluster.resources import Guest
+from ...model.guests.guest_config import parse_guest_config
+from ...model.network.interfaces import parse_interfaces
+from ...model.network.kernel_network import KernelLink, links_in_report, merge_with_kernel_links, parse_kernel_links
 from ...model.state import ClusterState
 from .reader import Reader
 from .replicas import FAILED_LOGINS

@@ -9,16 +9,16 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from ...model.cluster import Guest, Node
-from ...model.grouped import group_by_key
-from ...model.guest_config import GuestConfig
-from ...model.move_failure import FailedMove
-from ...model.network import corosync_links
-from ...model.node_facts import NodeFacts, machine_fields, network_fields, package_fields, status_fields
-from ...model.replication import ReplicationJob, parse_replication_job
-from ...model.running import RunningVm, parse_running_vm
-from ...model.storage import StorageStatus, parse_storage_status
-from ...model.version import version_sort_key
+from ...common.grouped import group_by_key
+from ...model.cluster.move_failure import FailedMove
+from ...model.cluster.node_facts import NodeFacts, machine_fields, network_fields, package_fields, status_fields
+from ...model.cluster.resources import Guest, Node
+from ...model.cluster.running import RunningVm, parse_running_vm
+from ...model.guests.guest_config import GuestConfig
+from ...model.network.interfaces import corosync_links
+from ...model.replication.jobs import ReplicationJob, parse_replication_job
+from ...model.software.version import version_sort_key
+from ...model.storage.storages import StorageStatus, parse_storage_status
 from .cluster import ClusterReading
 from .reader import Reader
 

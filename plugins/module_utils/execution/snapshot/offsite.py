@@ -13,10 +13,10 @@ from ...api.task_list import (
     DISK_MOVES,
     search_tasks,
 )
-from ...model.ignoring import ignoring
-from ...model.notes import NoteKind
-from ...model.offsite import OffsitePlace, noted_offsite_jobs
-from ...model.record import WorkRecord
+from ...common.ignoring import ignoring
+from ...model.records.notes import NoteKind
+from ...model.records.offsite import OffsitePlace, noted_offsite_jobs
+from ...model.records.record import WorkRecord
 
 
 def offsite_places_with_moves(

@@ -14,10 +14,10 @@ from functools import partial
 
 from ...api.errors import ApiError
 from ...api.session import Session
-from ...model.ignoring import log_ignored
-from ...model.propstring import parse_int
-from ...model.storage import Storage, StorageStatus, ThinMetadata
-from ...model.storage_types import LVM_THIN, ZFS
+from ...common.ignoring import log_ignored
+from ...common.propstring import parse_int
+from ...model.storage.storage_types import LVM_THIN, ZFS
+from ...model.storage.storages import Storage, StorageStatus, ThinMetadata
 from .reader import Reader
 
 FRESH = 60.0

@@ -19,8 +19,8 @@ from typing import Any
 
 from ...api.errors import ApiError, NodeUnreachable, NotFound, NotImplementedByRelease, PermissionDenied
 from ...api.session import Session
-from ...model.ignoring import log_ignored
-from ...model.unknown import REPORTED, Unknown
+from ...common.ignoring import log_ignored
+from ...model.cluster.unknown import REPORTED, Unknown
 
 WORKERS = 8
 """Simultaneous requests. An API host has three workers of its own, and passes most requests on."""

@@ -16,15 +16,15 @@ from ...api import read
 from ...api.errors import ApiError, MobilityError, NotFound
 from ...api.replication_log import MOST_LINES, cause_in_log, log_lines
 from ...api.session import Session
-from ...model.datasets import NodeDatasets, list_datasets_command, parse_datasets
-from ...model.disk import volume_name
-from ...model.grouped import group_by_key
-from ...model.ignoring import ignoring, log_ignored
-from ...model.replica import judge_replica, replicated_disks
-from ...model.replica_evidence import LoggedVolumes, ReplicaEvidence, logged_volumes
-from ...model.replication import ReplicationJob
+from ...common.grouped import group_by_key
+from ...common.ignoring import ignoring, log_ignored
+from ...model.replication.jobs import ReplicationJob
+from ...model.replication.replica_evidence import LoggedVolumes, ReplicaEvidence, logged_volumes
 from ...model.state import ClusterState
-from ...model.storage_types import ZFS
+from ...model.storage.disk import volume_name
+from ...model.storage.storage_types import ZFS
+from ...model.verdicts.replica import judge_replica, replicated_disks
+from ...model.zfs.datasets import NodeDatasets, list_datasets_command, parse_datasets
 from ..node.host import Host
 from ..rights import Rights, read_rights
 from .reader import Reader

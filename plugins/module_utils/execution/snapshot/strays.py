@@ -10,12 +10,12 @@ from functools import partial
 from ...api import read
 from ...api.errors import ApiError
 from ...api.session import Session
-from ...model.disk import volume_name
-from ...model.ignoring import log_ignored
+from ...common.ignoring import log_ignored
 from ...model.state import ClusterState
-from ...model.storage import DISKS, SeenVolume, accepted_disk_content
-from ...model.strays import judge_disks
-from ...model.unused import VolumeUse, VolumeUsers
+from ...model.storage.disk import volume_name
+from ...model.storage.storages import DISKS, SeenVolume, accepted_disk_content
+from ...model.verdicts.strays import judge_disks
+from ...model.verdicts.unused import VolumeUse, VolumeUsers
 from ..rights import read_rights
 from .collect import EVERYTHING, SnapshotParts, collect_snapshot
 from .reader import Reader

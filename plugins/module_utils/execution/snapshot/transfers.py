@@ -17,9 +17,9 @@ from ...api.task_list import (
     TaskList,
     cluster_tasks,
 )
-from ...model.grouped import group_by_key
-from ...model.ignoring import ignoring
-from ...model.replication import ReplicationJob, parse_replication_job
+from ...common.grouped import group_by_key
+from ...common.ignoring import ignoring
+from ...model.replication.jobs import ReplicationJob, parse_replication_job
 from .reader import Reader
 
 RECENT = 24 * 3600

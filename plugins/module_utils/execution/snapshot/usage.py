@@ -13,12 +13,12 @@ from dataclasses import replace
 from functools import partial
 
 from ...api.errors import ApiError, NodeUnreachable
-from ...model.disk import Disk
-from ...model.guest_config import GuestConfig
-from ...model.propstring import parse_int
-from ...model.storage import StorageStatus, accepted_disk_content
-from ...model.storage_types import ZFS
-from ...model.zfs_space import MOST_PER_BYTE
+from ...common.propstring import parse_int
+from ...model.guests.guest_config import GuestConfig
+from ...model.storage.disk import Disk
+from ...model.storage.storage_types import ZFS
+from ...model.storage.storages import StorageStatus, accepted_disk_content
+from ...model.zfs.zfs_space import MOST_PER_BYTE
 from .cluster import ClusterReading
 from .reader import Reader
 

@@ -18,11 +18,11 @@ from dataclasses import replace
 from functools import partial
 
 from ...api.errors import ApiError
-from ...model.disk import DiskKind, owner_of
-from ...model.guest_config import GuestConfig
-from ...model.propstring import parse_int
-from ...model.storage import DISK_CONTENT, SeenVolume, Storage, StorageStatus, accepted_disk_content
-from ...model.storage_types import COARSEST_ROUNDING
+from ...common.propstring import parse_int
+from ...model.guests.guest_config import GuestConfig
+from ...model.storage.disk import DiskKind, owner_of
+from ...model.storage.storage_types import COARSEST_ROUNDING
+from ...model.storage.storages import DISK_CONTENT, SeenVolume, Storage, StorageStatus, accepted_disk_content
 from .reader import Reader
 
 log = logging.getLogger(__name__)

@@ -19,12 +19,12 @@ from ...checks.judge import disk_kinds
 from ...checks.node_dependencies import stops_controller_finding
 from ...checks.protection import OFFSITE_LOST
 from ...checks.receiving_pool import HEADROOM, UNHEALTHY
+from ...common.codec import serialize
+from ...common.quantity import format_count
 from ...inputs.guests import select_guests
-from ...model.cluster import Guest
-from ...model.codec import serialize
-from ...model.disk_move import DiskMove
-from ...model.final_state import GuestStart, describe_failed_guests
-from ...model.quantity import format_count
+from ...model.cluster.resources import Guest
+from ...model.moves.disk_move import DiskMove
+from ...model.verdicts.final_state import GuestStart, describe_failed_guests
 from ...planning.storage.content import FoundVolume, VolumeRole
 from ...planning.storage.storage_drain import DrainOptions, DrainPlan, PlannedMove, plan_storage_drain
 from ...work.claims import Claims

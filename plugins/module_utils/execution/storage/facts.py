@@ -12,19 +12,19 @@ from ...api import read
 from ...api.errors import ApiError, NotFound, PermissionDenied, Unsupported
 from ...api.session import Session
 from ...checks.devices import TPM_ADDRESS_SINCE
-from ...model.cluster import Guest
-from ...model.disk import Disk, DiskKind
-from ...model.disk_move import DiskMove, StoragePlace, StoredVolume, parse_storage_places
-from ...model.guest_config import GuestConfig
-from ...model.ignoring import log_ignored
-from ...model.node_facts import package_fields
-from ...model.offsite import noted_offsite_jobs
-from ...model.options import ClusterOptions, parse_cluster_options
-from ...model.release import Version, parse_version
-from ...model.replication import ReplicationJob
-from ...model.spelling import suggest_name
-from ...model.storage import DISKS, may_be_same_volume, parse_storage
-from ...model.storage_types import ZFS
+from ...common.ignoring import log_ignored
+from ...common.spelling import suggest_name
+from ...model.cluster.node_facts import package_fields
+from ...model.cluster.options import ClusterOptions, parse_cluster_options
+from ...model.cluster.resources import Guest
+from ...model.guests.guest_config import GuestConfig
+from ...model.moves.disk_move import DiskMove, StoragePlace, StoredVolume, parse_storage_places
+from ...model.records.offsite import noted_offsite_jobs
+from ...model.replication.jobs import ReplicationJob
+from ...model.software.release import Version, parse_version
+from ...model.storage.disk import Disk, DiskKind
+from ...model.storage.storage_types import ZFS
+from ...model.storage.storages import DISKS, may_be_same_volume, parse_storage
 from ...work.record import Records
 from ..snapshot.layouts import with_layouts
 from ..zfs.encryption import is_encrypted, locked_by

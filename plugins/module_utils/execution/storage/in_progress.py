@@ -23,8 +23,8 @@ from ...api.task_list import (
     search_tasks,
 )
 from ...api.upid import Upid
-from ...model.cluster import Guest
-from ...model.ha import MAY_START
+from ...model.cluster.resources import Guest
+from ...model.ha.manager import MAY_START
 from ..guest.disk_note import LATELY, SHUTDOWNS, may_be_off_for_disk_move
 from ..move.in_progress import parse_copied_volume
 from ..move.start import is_own_task

@@ -15,16 +15,16 @@ from dataclasses import dataclass, replace
 from ...api import read
 from ...api.errors import ApiError, NodeUnreachable, NotFound
 from ...api.session import Session
-from ...model.cluster import Guest
-from ...model.disk_move import StoragePlace, StoredVolume, parse_storage_places
-from ...model.guest_config import GuestConfig
-from ...model.offsite import noted_offsite_jobs
-from ...model.propstring import natural_sort_key
-from ...model.spelling import suggest_name
+from ...common.propstring import natural_sort_key
+from ...common.spelling import suggest_name
+from ...model.cluster.resources import Guest
+from ...model.guests.guest_config import GuestConfig
+from ...model.moves.disk_move import StoragePlace, StoredVolume, parse_storage_places
+from ...model.records.offsite import noted_offsite_jobs
 from ...model.state import ClusterState
-from ...model.storage import DISKS
-from ...model.storage import parse_storage as storage_of
-from ...model.storage_types import ZFS
+from ...model.storage.storage_types import ZFS
+from ...model.storage.storages import DISKS
+from ...model.storage.storages import parse_storage as storage_of
 from ...planning.storage.content import Inventory
 from ...work.record import Records
 from ..snapshot.collect import SnapshotParts, collect_snapshot

@@ -12,13 +12,13 @@ from ...api import read, tasks
 from ...api.errors import ApiError, MobilityError, PermissionDenied, TimedOut, TransientError
 from ...api.session import Session
 from ...api.upid import Upid
-from ...model.cluster import Guest, Resources
-from ...model.condition import guest_status
-from ...model.disk import DiskKind
-from ...model.final_state import GuestStart
-from ...model.guest_config import GuestConfig
-from ...model.ignoring import ignoring, log_ignored
-from ...model.in_flight import MovesInFlight
+from ...common.ignoring import ignoring, log_ignored
+from ...model.cluster.condition import guest_status
+from ...model.cluster.resources import Guest, Resources
+from ...model.guests.guest_config import GuestConfig
+from ...model.moves.in_flight import MovesInFlight
+from ...model.storage.disk import DiskKind
+from ...model.verdicts.final_state import GuestStart
 from ...work.claims import Claims
 from ...work.engine import poll_until_over
 from ...work.report import SILENT, Report

@@ -30,9 +30,9 @@ from ...api.read import cluster_time
 from ...api.session import Session
 from ...api.task_list import DISK_MOVES, TaskStatus
 from ...api.upid import Upid
-from ...model.disk import Disk
-from ...model.guest_config import GuestConfig, parse_guest_config
-from ...model.ignoring import ignoring, log_ignored
+from ...common.ignoring import ignoring, log_ignored
+from ...model.guests.guest_config import GuestConfig, parse_guest_config
+from ...model.storage.disk import Disk
 from ...work.owner import require_controller
 from ...work.report import Row
 from ...work.steps import ClusterSteps, StepRunner

@@ -14,9 +14,9 @@ from dataclasses import dataclass
 from typing import Any
 
 from ...api.errors import PermissionDenied
-from ...model.cluster import Guest
-from ...model.disk import Disk, DiskKind, is_foreign, owner_of
-from ...model.guest_config import GuestConfig
+from ...model.cluster.resources import Guest
+from ...model.guests.guest_config import GuestConfig
+from ...model.storage.disk import Disk, DiskKind, is_foreign, owner_of
 from ..rights import Rights, require_privileges
 
 _USES = {DiskKind.MOUNTPOINT: "move_disk.mount_point", DiskKind.CLOUDINIT: "move_disk.cloudinit"}

@@ -10,11 +10,11 @@ from ...api.errors import ApiError
 from ...api.session import Session
 from ...checks.finding import Finding
 from ...checks.sources import check_source_users
-from ...model.cluster import Guest
-from ...model.disk import DiskKind
-from ...model.guest_config import GuestConfig
-from ...model.ignoring import log_ignored
-from ...model.unused import VolumeUse, VolumeVerdict
+from ...common.ignoring import log_ignored
+from ...model.cluster.resources import Guest
+from ...model.guests.guest_config import GuestConfig
+from ...model.storage.disk import DiskKind
+from ...model.verdicts.unused import VolumeUse, VolumeVerdict
 from .. import volume_gate
 from ..changes import refuse_blocking
 from .request import DiskRequest

@@ -14,13 +14,13 @@ from dataclasses import dataclass, field
 from ...api import read
 from ...api.errors import ApiError
 from ...api.session import Session
-from ...model.cluster import Guest
-from ...model.disk_move import StoredVolume
-from ...model.guest_config import GuestConfig
-from ...model.ignoring import log_ignored
+from ...common.ignoring import log_ignored
+from ...model.cluster.resources import Guest
+from ...model.guests.guest_config import GuestConfig
+from ...model.moves.disk_move import StoredVolume
 from ...model.state import ClusterState
-from ...model.storage import DISKS, SeenVolume, may_be_same_volume
-from ...model.unused import VolumeUse, VolumeUsers, VolumeVerdict
+from ...model.storage.storages import DISKS, SeenVolume, may_be_same_volume
+from ...model.verdicts.unused import VolumeUse, VolumeUsers, VolumeVerdict
 from ..snapshot.collect import SnapshotParts, collect_snapshot
 
 _PARTS = frozenset({"nodes", "guests", "guest_configs", "storages", "replication"})

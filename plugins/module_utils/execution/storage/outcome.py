@@ -13,10 +13,10 @@ from ...api.errors import ApiError, Lost, MaybeSent, MobilityError, TaskFailed
 from ...api.progress import Progress
 from ...api.session import Session
 from ...api.task_list import TaskStatus
-from ...model.disk import Disk, DiskKind
-from ...model.guest_config import GuestConfig
-from ...model.ignoring import log_ignored
-from ...model.move_failure import explain_disk_move, find_symptom
+from ...common.ignoring import log_ignored
+from ...model.cluster.move_failure import explain_disk_move, find_symptom
+from ...model.guests.guest_config import GuestConfig
+from ...model.storage.disk import Disk, DiskKind
 from ...work.engine import OUTAGE
 from ..guest.disk_note import LATELY
 from ..guest.full_pool import find_full_pool

@@ -27,16 +27,16 @@ from ...checks.finding import Finding
 from ...checks.judge import judge_disks
 from ...checks.locks import lock_remedy
 from ...checks.node_dependencies import stops_controller_finding
-from ...model.cluster import Guest, Resources
-from ...model.disk import Disk, DiskKind
-from ...model.disk_move import DiskMove, parse_storage_places
-from ...model.grouped import group_by_key
-from ...model.guest_config import GuestConfig
-from ...model.ignoring import log_ignored
-from ...model.in_flight import MovesInFlight
-from ...model.spelling import suggest_name
-from ...model.storage import accepted_disk_content
-from ...model.storage_types import ZFS
+from ...common.grouped import group_by_key
+from ...common.ignoring import log_ignored
+from ...common.spelling import suggest_name
+from ...model.cluster.resources import Guest, Resources
+from ...model.guests.guest_config import GuestConfig
+from ...model.moves.disk_move import DiskMove, parse_storage_places
+from ...model.moves.in_flight import MovesInFlight
+from ...model.storage.disk import Disk, DiskKind
+from ...model.storage.storage_types import ZFS
+from ...model.storage.storages import accepted_disk_content
 from ...planning.placement.options import Options
 from ...work.claims import Claim, Claims
 from ..changes import refuse_blocking

@@ -11,10 +11,10 @@ from typing import Any
 
 from ...api.errors import Invalid, NotFound, Unsupported
 from ...checks.judge import disk_kinds
-from ...model.cluster import Guest
-from ...model.disk import Disk, DiskKind
-from ...model.guest_config import GuestConfig
-from ...model.spelling import suggest_name
+from ...common.spelling import suggest_name
+from ...model.cluster.resources import Guest
+from ...model.guests.guest_config import GuestConfig
+from ...model.storage.disk import Disk, DiskKind
 from ..common_options import build_request, check_minimum, parse_accept, unique_names
 
 ALL = "all"

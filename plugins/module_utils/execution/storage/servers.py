@@ -13,10 +13,10 @@ from ...api import read
 from ...api.session import Session
 from ...checks.finding import Finding
 from ...checks.storage_servers import check_guest_shutdown
-from ...model.cluster import Guest
-from ...model.guest_config import GuestConfig
+from ...model.cluster.resources import Guest
+from ...model.guests.guest_config import GuestConfig
 from ...model.state import ClusterState
-from ...model.storage_servers import storages_served_by_guest
+from ...model.verdicts.storage_servers import storages_served_by_guest
 from ..snapshot.agents import AgentAddresses
 from ..snapshot.collect import SnapshotParts, collect_snapshot
 

@@ -13,11 +13,11 @@ from ...api.session import Session
 from ...api.task_list import TaskList
 from ...checks.finding import Finding
 from ...checks.judge import judge_disks
-from ...model.cluster import Guest
-from ...model.disk import DiskKind
-from ...model.disk_move import DiskMove
-from ...model.guest_config import GuestConfig
-from ...model.storage import storage_aliases
+from ...model.cluster.resources import Guest
+from ...model.guests.guest_config import GuestConfig
+from ...model.moves.disk_move import DiskMove
+from ...model.storage.disk import DiskKind
+from ...model.storage.storages import storage_aliases
 from ...planning.placement.options import Options
 from ..guest.disk_note import has_shutdown_note
 from .in_progress import find_running_disk_move, find_running_shutdown, was_stopped_by_earlier_run

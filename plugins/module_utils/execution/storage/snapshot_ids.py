@@ -15,8 +15,8 @@ from functools import partial
 
 from ...api.errors import Blocked, MobilityError, NotFound
 from ...api.session import Session
-from ...model.cluster import Guest
-from ...model.quantity import format_short_list
+from ...common.quantity import format_short_list
+from ...model.cluster.resources import Guest
 from ..node.host import Host
 
 _FILES = {

@@ -9,8 +9,8 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from ...api.errors import MobilityError
-from ...model.cluster import Guest
-from ...model.disk import Disk
+from ...model.cluster.resources import Guest
+from ...model.storage.disk import Disk
 from .new_id import StorageIdChange
 from .request import DiskRequest
 

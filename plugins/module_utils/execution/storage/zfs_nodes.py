@@ -13,11 +13,11 @@ from functools import partial
 from typing import Any
 
 from ...api.errors import Invalid
-from ...model import codec
-from ...model.cluster import Guest, Resources
-from ...model.disk_move import StoredVolume, parse_stored_volume
-from ...model.guest_config import GuestConfig
-from ...model.propstring import natural_sort_key, parse_int
+from ...common import codec
+from ...common.propstring import natural_sort_key, parse_int
+from ...model.cluster.resources import Guest, Resources
+from ...model.guests.guest_config import GuestConfig
+from ...model.moves.disk_move import StoredVolume, parse_stored_volume
 from ...planning.storage.zfs_storage import StorageOnNode
 from ..snapshot.guests import GuestReading
 from ..snapshot.reader import Reader

@@ -16,18 +16,18 @@ from ...api.errors import Invalid
 from ...api.session import Session
 from ...api.tasks import strip_timestamp
 from ...checks.finding import Finding, Severity, finding, warn
+from ...common.codec import serialize
+from ...common.propstring import natural_sort_key
+from ...common.quantity import format_count
 from ...inputs.values import names_in, options_in, yes_or_no
-from ...model.cluster import Resources
-from ...model.codec import serialize
-from ...model.datacenter import PROPERTIES
-from ...model.disk import Disk, DiskKind
-from ...model.guest_config import GuestConfig
-from ...model.propstring import natural_sort_key
-from ...model.quantity import format_count
-from ...model.storage import parse_storage
-from ...model.storage_types import ZFS
-from ...model.unknown import remedy_for
-from ...model.zfs_storage import ZfsDefinition, parse_zfs_definition
+from ...model.cluster.datacenter import PROPERTIES
+from ...model.cluster.resources import Resources
+from ...model.cluster.unknown import remedy_for
+from ...model.guests.guest_config import GuestConfig
+from ...model.storage.disk import Disk, DiskKind
+from ...model.storage.storage_types import ZFS
+from ...model.storage.storages import parse_storage
+from ...model.storage.zfs_storage import ZfsDefinition, parse_zfs_definition
 from ...planning.storage.zfs_standard import Audit, DiskOn, Standard, Stray, audit_zfs_storages, moves_by_guest
 from ..datacenter.newest_node import newest_host
 from ..locate import read_resources

@@ -15,14 +15,14 @@ from ...api.errors import Conflict, MaybeSent, Modified, NotActivated, Unsupport
 from ...api.session import Session
 from ...checks.finding import Finding
 from ...checks.storage_loss import StorageLoss
-from ...model.backup import parse_backup_job
-from ...model.cluster import Guest, Resources
-from ...model.codec import serialize
-from ...model.disk_move import StoredVolume
-from ...model.ignoring import log_ignored
-from ...model.release import STORAGE, format_version
-from ...model.storage import parse_storage, storage_aliases
-from ...model.zfs_storage import Fixed, StorageChange, ZfsDefinition, parse_zfs_definition, plan_storage_change
+from ...common.codec import serialize
+from ...common.ignoring import log_ignored
+from ...model.cluster.resources import Guest, Resources
+from ...model.guests.backup import parse_backup_job
+from ...model.moves.disk_move import StoredVolume
+from ...model.software.release import STORAGE, format_version
+from ...model.storage.storages import parse_storage, storage_aliases
+from ...model.storage.zfs_storage import Fixed, StorageChange, ZfsDefinition, parse_zfs_definition, plan_storage_change
 from ...planning.storage.zfs_storage import StorageOnNode, judge_storage_change, lost_content_by_node, nodes_of
 from ..changes import file_diff, refuse_blocking, warnings_of
 from ..datacenter.newest_node import NewestHost, newest_host, refuse_if_keys_would_be_lost, refuse_without_quorum

@@ -12,8 +12,8 @@ from functools import partial
 from typing import Any
 
 from ...api.errors import ApiError, Blocked
-from ...model.ignoring import ignoring
-from ...model.quantity import format_short_clauses, join_with_and
+from ...common.ignoring import ignoring
+from ...common.quantity import format_short_clauses, join_with_and
 from ...model.state import ClusterState
 from ...planning.placement.plan import Fate, Plan, StepKind
 from ...planning.placement.policy import Pinned, Policy

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from ...model.codec import deserialize, serialize
+from ...common.codec import deserialize, serialize
 from ...planning.guest_actions import guest_actions_of_step
 from ...planning.upgrade.batches import Batch, split_by_node
 from . import drain_hooks, moves

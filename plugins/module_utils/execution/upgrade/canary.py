@@ -7,9 +7,9 @@ from __future__ import annotations
 from dataclasses import replace
 
 from ...api.errors import MobilityError
-from ...model.cluster import Resources
-from ...model.propstring import natural_sort_key
-from ...model.quantity import format_short_list, join_with_and, singular_or_plural
+from ...common.propstring import natural_sort_key
+from ...common.quantity import format_short_list, join_with_and, singular_or_plural
+from ...model.cluster.resources import Resources
 from ...planning.placement.affinity import is_running
 from ...planning.placement.options import Options
 from ...planning.placement.policy import Policy

@@ -8,9 +8,9 @@ from collections.abc import Mapping
 from typing import Any
 
 from ...api.errors import MobilityError
-from ...model.cluster import Guest
-from ...model.codec import serialize
-from ...model.ignoring import ignoring
+from ...common.codec import serialize
+from ...common.ignoring import ignoring
+from ...model.cluster.resources import Guest
 from ...planning.drain import plan_drain
 from ...planning.guest_actions import guest_actions_of_step, guest_rows, owed_with, owed_without
 from ...planning.placement.plan import Plan, Step, StepKind, parse_plan

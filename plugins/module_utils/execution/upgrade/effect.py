@@ -9,13 +9,13 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
 from ...api.errors import ApiError, MobilityError
-from ...model.ignoring import ignoring, log_ignored
-from ...model.node_facts import package_fields
-from ...model.old_code import QEMU_PACKAGE, is_disruptive, is_older_qemu
-from ...model.propstring import natural_sort_key
-from ...model.quantity import format_short_list, singular_or_plural
-from ...model.record import printable_line
-from ...model.running import parse_running_vm
+from ...common.ignoring import ignoring, log_ignored
+from ...common.propstring import natural_sort_key
+from ...common.quantity import format_short_list, singular_or_plural
+from ...model.cluster.node_facts import package_fields
+from ...model.cluster.running import parse_running_vm
+from ...model.records.record import printable_line
+from ...model.software.old_code import QEMU_PACKAGE, is_disruptive, is_older_qemu
 from ..node.host import usable_host
 from ..packages import old_code
 from .run import UpgradeRun, UpgradeTask

@@ -7,10 +7,10 @@ from __future__ import annotations
 from typing import Any
 
 from ...api.errors import ApiError, Blocked, Invalid, MobilityError, TaskFailed
+from ...common.ignoring import ignoring, log_ignored
+from ...common.quantity import format_count, format_short_list
 from ...compat.upgrade import is_unfinished_state
-from ...model.hypervisor import format_versions
-from ...model.ignoring import ignoring, log_ignored
-from ...model.quantity import format_count, format_short_list
+from ...model.software.hypervisor import format_versions
 from ...planning.upgrade.next_step import may_be_released
 from ...planning.upgrade.progress import NodeStep, UpgradeProgress
 from ...work.owner import NotOwner

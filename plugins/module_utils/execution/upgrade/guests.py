@@ -7,9 +7,9 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from ...api.errors import TaskFailed
-from ...model.cluster import Guest
-from ...model.final_state import GuestStart
-from ...model.quantity import format_short_list, singular_or_plural
+from ...common.quantity import format_short_list, singular_or_plural
+from ...model.cluster.resources import Guest
+from ...model.verdicts.final_state import GuestStart
 from ...work.engine import wait
 from ..guest.closing import take_closing_look
 from .request import GUESTS_CHECK

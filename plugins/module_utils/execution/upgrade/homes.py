@@ -9,14 +9,14 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from ...api.errors import MobilityError
-from ...model.cluster import Resources
-from ...model.codec import Malformed, deserialize, serialize
-from ...model.grouped import group_by_key
-from ...model.guest_changes import GuestChanges
-from ...model.ignoring import log_ignored
-from ...model.notes import NoteKind, note_kind
-from ...model.propstring import natural_sort_key
-from ...model.record import REMINDER, RecordedGuest, WorkRecord
+from ...common.codec import Malformed, deserialize, serialize
+from ...common.grouped import group_by_key
+from ...common.ignoring import log_ignored
+from ...common.propstring import natural_sort_key
+from ...model.cluster.resources import Resources
+from ...model.records.guest_changes import GuestChanges
+from ...model.records.notes import NoteKind, note_kind
+from ...model.records.record import REMINDER, RecordedGuest, WorkRecord
 from ...work.stores import FileStore
 from ..guest.debts import review
 from .run import UpgradeRun, UpgradeTask

@@ -12,8 +12,8 @@ from pathlib import Path
 from typing import Any
 
 from ...api.errors import Conflict
-from ...model.ignoring import ignoring
-from ...model.record import OwnerProcess
+from ...common.ignoring import ignoring
+from ...model.records.record import OwnerProcess
 from ...work.owner import is_dead, playbook_owner
 from ..executor.journal import private_opener
 from .journal import writable

@@ -11,12 +11,12 @@ from typing import Any
 from ...api.errors import Blocked, MobilityError, TaskFailed
 from ...checks.placement import describe_broken, describe_violation
 from ...checks.protection import report_unprotected
-from ...model.grouped import group_by_key
-from ...model.propstring import natural_sort_key
-from ...model.protection import RUNNING
-from ...model.quantity import format_count, format_duration, format_short_list, format_size
-from ...model.record import merge_recorded_guests
+from ...common.grouped import group_by_key
+from ...common.propstring import natural_sort_key
+from ...common.quantity import format_count, format_duration, format_short_list, format_size
+from ...model.records.record import merge_recorded_guests
 from ...model.state import ClusterState
+from ...model.verdicts.protection import RUNNING
 from ...planning.placement.home import required_returns
 from ...planning.placement.plan import Fate, How, Plan
 from ...planning.placement.refusal import plan_refusal_message

@@ -7,8 +7,8 @@ from __future__ import annotations
 from typing import Any
 
 from ...api.errors import ApiError, Invalid, NodeUnreachable, TaskFailed, TimedOut
-from ...model.hypervisor import KERNEL
-from ...model.quantity import format_duration
+from ...common.quantity import format_duration
+from ...model.software.hypervisor import KERNEL
 from ...planning.upgrade.next_step import next_step
 from ...planning.upgrade.progress import NodeStep
 from ...work.engine import wait

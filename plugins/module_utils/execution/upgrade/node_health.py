@@ -6,8 +6,8 @@ from __future__ import annotations
 
 from ...api import read
 from ...api.errors import Blocked, MobilityError, TaskFailed
-from ...model.kernel import kernel_to_boot
-from ...model.quantity import format_short_clauses, format_short_list, singular_or_plural
+from ...common.quantity import format_short_clauses, format_short_list, singular_or_plural
+from ...model.software.kernel import kernel_to_boot
 from ...work.engine import wait
 from ..node.health import LostPart, find_lost_parts, unreadable_checks
 from ..node.keys import LIST_KEYS, keys_baseline, lost_keys, unloaded_keys

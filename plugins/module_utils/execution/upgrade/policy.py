@@ -9,7 +9,7 @@ from dataclasses import fields, replace
 from typing import Any
 
 from ...api.errors import HOW_TO_GRANT, Invalid, PermissionDenied
-from ...model.codec import Malformed, deserialize
+from ...common.codec import Malformed, deserialize
 from ...model.state import ClusterState
 from ...planning.upgrade.policy import Homing, NodeNeeds, UpgradePolicy
 from ...planning.upgrade.rounds import parse_parallel_nodes

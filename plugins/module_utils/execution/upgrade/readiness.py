@@ -16,10 +16,10 @@ from ...api.task_list import (
     BACKUP,
     cluster_tasks,
 )
-from ...model.ha import MOVING
-from ...model.ignoring import ignoring, log_ignored
-from ...model.propstring import natural_sort_key
-from ...model.quantity import format_duration, format_short_list
+from ...common.ignoring import ignoring, log_ignored
+from ...common.propstring import natural_sort_key
+from ...common.quantity import format_duration, format_short_list
+from ...model.ha.manager import MOVING
 from ...planning.upgrade.next_step import NodeSeen
 from ...planning.upgrade.window import Window, parse_window
 from ...work.engine import wait

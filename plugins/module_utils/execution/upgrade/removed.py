@@ -7,7 +7,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from ...api.errors import Invalid, MobilityError
-from ...model.quantity import join_with_and, singular_or_plural
+from ...common.quantity import join_with_and, singular_or_plural
 from ...planning.upgrade.progress import NodeProgress, NodeStep, UpgradeChoices, UpgradeProgress
 from ...work.owner import NotOwner
 from . import service

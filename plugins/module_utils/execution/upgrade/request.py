@@ -10,10 +10,10 @@ from pathlib import Path
 from typing import Any
 
 from ...api.errors import Invalid
-from ...model.codec import deserialize, serialize
-from ...model.hypervisor import Versions
-from ...model.quantity import parse_seconds
-from ...model.spelling import suggest_name
+from ...common.codec import deserialize, serialize
+from ...common.quantity import parse_seconds
+from ...common.spelling import suggest_name
+from ...model.software.hypervisor import Versions
 from ...planning.placement.budgets import parse_max_down
 from ...planning.upgrade.policy import UpgradePolicy
 from ...planning.upgrade.progress import Reboot, UpgradeChoices

@@ -5,8 +5,8 @@
 from __future__ import annotations
 
 from ...api.errors import Blocked
-from ...model.quantity import format_short_list
-from ...model.record import current_records
+from ...common.quantity import format_short_list
+from ...model.records.record import current_records
 from ...work.user_cfg import (
     MONITOR,
     custom_roles,

@@ -9,10 +9,10 @@ from functools import partial
 from typing import Any
 
 from ...api.errors import Blocked, Invalid, MobilityError, TaskFailed
-from ...model.codec import serialize
-from ...model.grouped import group_by_key
-from ...model.ignoring import ignoring
-from ...model.quantity import format_duration, format_short_list
+from ...common.codec import serialize
+from ...common.grouped import group_by_key
+from ...common.ignoring import ignoring
+from ...common.quantity import format_duration, format_short_list
 from ...planning.placement.plan import Plan, Step, StepKind, parse_plan
 from ...planning.upgrade.next_step import may_be_released, next_round, next_step
 from ...planning.upgrade.progress import NodeStep

@@ -14,13 +14,13 @@ from typing import Any
 from ...api.clock import Clock
 from ...api.errors import ApiError, Conflict, Invalid, MobilityError
 from ...api.session import Session
-from ...model.cluster import Resources
-from ...model.codec import Malformed
-from ...model.grouped import group_by_key
-from ...model.identity import Identity, Sameness
-from ...model.ignoring import ignoring
-from ...model.quantity import format_count, format_short_list
-from ...model.record import RULE_DISABLED, RecordFlag, RecordOwner, WorkRecord, printable_line
+from ...common.codec import Malformed
+from ...common.grouped import group_by_key
+from ...common.ignoring import ignoring
+from ...common.quantity import format_count, format_short_list
+from ...model.cluster.resources import Resources
+from ...model.guests.identity import Identity, Sameness
+from ...model.records.record import RULE_DISABLED, RecordFlag, RecordOwner, WorkRecord, printable_line
 from ...planning.placement.plan import Plan
 from ...planning.upgrade.policy import UpgradePolicy
 from ...planning.upgrade.progress import NodeStep, UpgradeChoices, UpgradeProgress, from_record, to_record

@@ -9,10 +9,10 @@ from typing import Any
 
 from ...api.errors import Locked, MobilityError, PermissionDenied, TaskFailed
 from ...checks.condition import LIVE_MOVES_KILL
-from ...model.cluster import Guest
-from ...model.condition import Condition
-from ...model.ignoring import ignoring
-from ...model.quantity import format_short_list, join_with_and, singular_or_plural
+from ...common.ignoring import ignoring
+from ...common.quantity import format_short_list, join_with_and, singular_or_plural
+from ...model.cluster.condition import Condition
+from ...model.cluster.resources import Guest
 from ...planning.upgrade.onboot import started_by_boot
 from ..executor import maintenance
 from ..guest.changes import undo_changes

@@ -9,8 +9,8 @@ from dataclasses import replace
 from functools import partial
 
 from ...api.errors import TaskFailed
-from ...model.cluster import Guest
-from ...model.quantity import format_short_list, singular_or_plural
+from ...common.quantity import format_short_list, singular_or_plural
+from ...model.cluster.resources import Guest
 from ..guest.boot import container_command
 from ..guest.proofs import Proofs, failed_before_warning
 from .request import GUESTS_CHECK

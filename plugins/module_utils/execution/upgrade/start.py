@@ -14,13 +14,13 @@ from ...api.errors import Blocked, Conflict
 from ...checks import old_code
 from ...checks.finding import Severity
 from ...checks.tasks import after_temporary_tasks
-from ...model.hypervisor import Versions, differing_versions
-from ...model.ignoring import log_ignored
-from ...model.propstring import natural_sort_key
-from ...model.quantity import format_count, format_short_clauses, format_short_list, join_with_and
-from ...model.record import RecordedGuest, WorkRecord, format_utc
+from ...common.ignoring import log_ignored
+from ...common.propstring import natural_sort_key
+from ...common.quantity import format_count, format_short_clauses, format_short_list, join_with_and
+from ...model.records.record import RecordedGuest, WorkRecord, format_utc
+from ...model.software.hypervisor import Versions, differing_versions
+from ...model.software.version import version_sort_key
 from ...model.state import ClusterState
-from ...model.version import version_sort_key
 from ...planning.placement.flooding import flooding_findings
 from ...planning.placement.home import terraform_warnings
 from ...planning.placement.plan import Plan, StepKind

@@ -8,9 +8,9 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from ...api.errors import ApiError, TaskFailed
-from ...model.cluster import Guest
-from ...model.ignoring import ignoring
-from ...model.quantity import format_short_clauses, format_short_list
+from ...common.ignoring import ignoring
+from ...common.quantity import format_short_clauses, format_short_list
+from ...model.cluster.resources import Guest
 from ...planning.placement.plan import Fate, Stay
 from ...planning.placement.policy import Pinned
 from ...planning.upgrade.next_step import next_step

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from ...api.errors import Conflict, Invalid
+from ...common.ignoring import ignoring
 from ...compat.upgrade import (
     ANY_PROOF,
     current_rows,
@@ -18,8 +19,7 @@ from ...compat.upgrade import (
     progress_from_state,
     safeguards_of,
 )
-from ...model.ignoring import ignoring
-from ...model.record import WorkRecord
+from ...model.records.record import WorkRecord
 from ...planning.placement.plan import parse_plan
 from ...planning.upgrade.next_step import resumed_choices
 from ...planning.upgrade.progress import NodeProgress, Reboot, UpgradeProgress

@@ -9,12 +9,19 @@ from typing import Any
 
 from ...api.errors import Blocked, MobilityError, TaskFailed
 from ...api.session import Session
-from ...model.grouped import group_by_key
-from ...model.hypervisor import MANAGER, Versions, component_of, differing_versions, exceeds_goal, format_versions
-from ...model.ignoring import log_ignored
-from ...model.propstring import natural_sort_key
-from ...model.quantity import format_short_list, singular_or_plural
-from ...model.software import Software
+from ...common.grouped import group_by_key
+from ...common.ignoring import log_ignored
+from ...common.propstring import natural_sort_key
+from ...common.quantity import format_short_list, singular_or_plural
+from ...model.software.hypervisor import (
+    MANAGER,
+    Versions,
+    component_of,
+    differing_versions,
+    exceeds_goal,
+    format_versions,
+)
+from ...model.software.installation import Software
 from ...planning.upgrade.progress import NodeStep, UpgradeProgress
 from ...planning.upgrade.software import summarize_software
 from ..node.host import Argv, Host, Output

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 from ...api.errors import MobilityError
 from ...api.session import Session
-from ...model.ignoring import ignoring, log_ignored
+from ...common.ignoring import ignoring, log_ignored
 from ..node.keys import LIST_KEYS, unloaded_keys
 
 LIST_ENCRYPTION = ("zfs", "list", "-H", "-o", "name,encryption")

@@ -12,8 +12,8 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from datetime import datetime, timezone
 from typing import Any
 
-from ...model.propstring import parse_size
-from ...model.zfs_owner import Owner
+from ...common.propstring import parse_size
+from ...model.zfs.zfs_owner import Owner
 
 Row = dict[str, Any]
 

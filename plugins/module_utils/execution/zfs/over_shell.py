@@ -8,7 +8,7 @@ import shlex
 from collections.abc import Sequence
 from typing import Any
 
-from ...model.grouped import group_by_key
+from ...common.grouped import group_by_key
 from ..node.host import ScriptHost, query_line
 from .read import NO_ZFS, USUAL_COMMANDS, USUAL_FILES, read_zfs
 

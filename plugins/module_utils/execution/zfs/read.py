@@ -16,11 +16,11 @@ from typing import Any
 
 from ...api.errors import Invalid
 from ...api.local import RunProgram
-from ...model.codec import serialize
-from ...model.guest_config import values_at_start
-from ...model.ignoring import log_ignored
-from ...model.streams import LIST_STREAMS, parse_receivers
-from ...model.zfs_owner import Owner
+from ...common.codec import serialize
+from ...common.ignoring import log_ignored
+from ...model.guests.guest_config import values_at_start
+from ...model.zfs.streams import LIST_STREAMS, parse_receivers
+from ...model.zfs.zfs_owner import Owner
 from . import output as zfs_output
 from .other_tools import (
     FILES,

@@ -11,17 +11,17 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from ...checks.migration_network import COROSYNC, check_network_on_nodes
-from ...model.cluster import Guest
-from ...model.grouped import group_by_key
-from ...model.ha_config import HaRule
-from ...model.ha_placement import normalize_ha_rule
-from ...model.known_guests import format_known_guests
-from ...model.placement import APART, TOGETHER, PlacementRule
-from ...model.propstring import natural_sort_key, parse_list
-from ...model.quantity import format_short_list, join_with_and
-from ...model.replication import ReplicationJob
-from ...model.storage import parse_bwlimits
-from ...model.zfs_storage import CONTENT, values_of
+from ...common.grouped import group_by_key
+from ...common.propstring import natural_sort_key, parse_list
+from ...common.quantity import format_short_list, join_with_and
+from ...model.cluster.resources import Guest
+from ...model.guests.known_guests import format_known_guests
+from ...model.guests.placement import APART, TOGETHER, PlacementRule
+from ...model.ha.ha_config import HaRule
+from ...model.replication.jobs import ReplicationJob
+from ...model.storage.storages import parse_bwlimits
+from ...model.storage.zfs_storage import CONTENT, values_of
+from ...model.verdicts.ha_placement import normalize_ha_rule
 from ..replication.ha_rules import PREFIX
 from .found import FoundCluster
 from .network import NETWORKS, flat_migration_options

@@ -10,13 +10,13 @@ from functools import cached_property
 from typing import Any
 
 from ...checks.migration_network import NodeNetwork
-from ...model import pending_undo
-from ...model.cluster import Guest
-from ...model.record import EMPTIED, RESTORED, WorkRecord, cordoned_nodes
-from ...model.replica import Replica
-from ...model.replication import ReplicationJob
+from ...model.cluster.resources import Guest
+from ...model.records.record import EMPTIED, RESTORED, WorkRecord, cordoned_nodes
+from ...model.replication.jobs import ReplicationJob
 from ...model.state import ClusterState
-from ...model.storage_types import ZFS
+from ...model.storage.storage_types import ZFS
+from ...model.verdicts import pending_undo
+from ...model.verdicts.replica import Replica
 from ..replication.replica_set import effective_jobs
 
 OK, DRIFTED, UNKNOWN = "ok", "drifted", "unknown"

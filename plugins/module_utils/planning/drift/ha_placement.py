@@ -9,11 +9,11 @@ from collections.abc import Iterable, Iterator, Sequence
 from ...checks.effects import RULE_IS_WRITTEN
 from ...checks.ha_rules import RuleChange
 from ...checks.placement import no_spare_node_warning
-from ...model.ha_config import NODES, RESOURCES, HaRule
-from ...model.ha_placement import as_ha_rules, find_ha_rule, has_equivalent_ha_rule
-from ...model.placement import PlacementRule
-from ...model.quantity import join_with_and
+from ...common.quantity import join_with_and
+from ...model.guests.placement import PlacementRule
+from ...model.ha.ha_config import NODES, RESOURCES, HaRule
 from ...model.state import ClusterState
+from ...model.verdicts.ha_placement import as_ha_rules, find_ha_rule, has_equivalent_ha_rule
 from .found import PLACEMENT, Item, comparison_item
 
 

@@ -7,9 +7,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from ...model.propstring import parse_list
-from ...model.replica import replicated_disks
-from ...model.zfs_storage import ZfsDefinition
+from ...common.propstring import parse_list
+from ...model.storage.zfs_storage import ZfsDefinition
+from ...model.verdicts.replica import replicated_disks
 from .found import FoundCluster
 from .replicas import Rules, compare_replicas
 

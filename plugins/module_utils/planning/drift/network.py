@@ -10,10 +10,10 @@ from typing import Any
 from ...checks.finding import Severity
 from ...checks.links import PortSpeeds, check_link_minimums, check_unknown_links, link_of
 from ...checks.migration_network import MANY, NO_ADDRESS, UNPROVEN, check_network_on_nodes
-from ...model.datacenter import PROPERTIES, WantedOptions, current_options, is_same_value
-from ...model.options import parse_cluster_options
-from ...model.quantity import format_short_clauses, format_short_list
-from ...model.thresholds import Thresholds
+from ...common.quantity import format_short_clauses, format_short_list
+from ...model.cluster.datacenter import PROPERTIES, WantedOptions, current_options, is_same_value
+from ...model.cluster.options import parse_cluster_options
+from ...model.cluster.thresholds import Thresholds
 from .found import DRIFTED, MAINTENANCE, NETWORK, NOT_SET, OK, UNKNOWN, FoundCluster, Item, comparison_item
 
 Options = Mapping[str, "str | None"]

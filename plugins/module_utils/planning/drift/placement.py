@@ -7,9 +7,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from ...checks.placement import describe_violation
-from ...model.placement import PlacementRule
-from ...model.propstring import natural_sort_key
-from ...model.quantity import format_count, format_short_list
+from ...common.propstring import natural_sort_key
+from ...common.quantity import format_count, format_short_list
+from ...model.guests.placement import PlacementRule
 from .found import DRIFTED, MAINTENANCE, OK, PLACEMENT, FoundCluster, Item
 
 

@@ -8,10 +8,10 @@ from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 from typing import Any
 
-from ...model.replica_evidence import ReplicaEvidence
-from ...model.replication import ReplicationJob
+from ...model.replication.jobs import ReplicationJob
+from ...model.replication.replica_evidence import ReplicaEvidence
 from ...model.state import ClusterState
-from ...model.storage import StorageStatus, parse_storage
+from ...model.storage.storages import StorageStatus, parse_storage
 from ..replication.ha_rules import HaJudgement, rules_after
 from ..replication.replica_set import effective_jobs
 from .replicas import Replicas

@@ -8,13 +8,13 @@ import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 
-from ...model.cluster import Guest
-from ...model.propstring import natural_sort_key
-from ...model.quantity import join_with_and
-from ...model.recovery import holding_recovery_node
-from ...model.replica import Replica
-from ...model.replication import ReplicationJob
+from ...common.propstring import natural_sort_key
+from ...common.quantity import join_with_and
+from ...model.cluster.resources import Guest
+from ...model.records.recovery import holding_recovery_node
+from ...model.replication.jobs import ReplicationJob
 from ...model.state import ClusterState
+from ...model.verdicts.replica import Replica
 from ..replication.ha_rules import HaJudgement, plan_replica_ha_rules
 from ..replication.policy import PolicyRule
 from ..replication.replica_set import Settings

@@ -8,14 +8,14 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
-from ...model.cluster import Guest
-from ...model.disk import Disk, DiskKind
-from ...model.guest_config import GuestConfig
-from ...model.propstring import parse_list
-from ...model.quantity import format_count, format_short_list
-from ...model.storage import DISKS, accepted_disk_content, parse_bwlimits
-from ...model.storage_types import ZFS
-from ...model.zfs_storage import CONTENT, Fixed, StorageChange, ZfsDefinition, plan_storage_change, values_of
+from ...common.propstring import parse_list
+from ...common.quantity import format_count, format_short_list
+from ...model.cluster.resources import Guest
+from ...model.guests.guest_config import GuestConfig
+from ...model.storage.disk import Disk, DiskKind
+from ...model.storage.storage_types import ZFS
+from ...model.storage.storages import DISKS, accepted_disk_content, parse_bwlimits
+from ...model.storage.zfs_storage import CONTENT, Fixed, StorageChange, ZfsDefinition, plan_storage_change, values_of
 from .found import DRIFTED, MAINTENANCE, NOT_SET, OK, STORAGES, UNKNOWN, FoundCluster, Item, comparison_item
 
 

@@ -9,7 +9,7 @@ import textwrap
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from ...model.record import printable_line
+from ...model.records.record import printable_line
 from .export import Section
 
 WIDTH = 120

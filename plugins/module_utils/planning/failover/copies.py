@@ -8,11 +8,11 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
 from ...checks.judge import judge_start
-from ...model.cluster import Guest
-from ...model.guest_config import GuestConfig
-from ...model.move import Mode
-from ...model.replica import Replica
+from ...model.cluster.resources import Guest
+from ...model.guests.guest_config import GuestConfig
+from ...model.moves.move import Mode
 from ...model.state import ClusterState
+from ...model.verdicts.replica import Replica
 from ..placement.moves import MoveBuilder
 from ..placement.options import Options
 

@@ -12,14 +12,14 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from ...model.cluster import Guest
-from ...model.errors import Invalid
-from ...model.guest_config import GuestConfig, Nic, parse_guest_config
-from ...model.propstring import parse_int, parse_properties
-from ...model.replication import ReplicationJob
-from ...model.schedule import shortest_gap
-from ...model.storage import Storage
-from ...model.storage_types import ZFS
+from ...common.errors import Invalid
+from ...common.propstring import parse_int, parse_properties
+from ...model.cluster.resources import Guest
+from ...model.guests.guest_config import GuestConfig, Nic, parse_guest_config
+from ...model.replication.jobs import ReplicationJob
+from ...model.replication.schedule import shortest_gap
+from ...model.storage.storage_types import ZFS
+from ...model.storage.storages import Storage
 
 _KEPT = {
     "qemu": re.compile(

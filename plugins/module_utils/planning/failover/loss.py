@@ -12,19 +12,19 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Any
 
-from ...model.cluster import Guest
-from ...model.datasets import Dataset, DatasetSnapshot, NodeDatasets
-from ...model.disk import Disk, DiskKind
-from ...model.grouped import group_by_key
-from ...model.guest_config import GuestConfig
-from ...model.ha_config import allowed_nodes
-from ...model.propstring import natural_sort_key
-from ...model.quantity import format_duration
-from ...model.replica import Evidence, Replica, judge_replica, replicated_disks
-from ...model.replica_evidence import ReplicaEvidence
-from ...model.replication import ReplicationJob
+from ...common.grouped import group_by_key
+from ...common.propstring import natural_sort_key
+from ...common.quantity import format_duration
+from ...model.cluster.resources import Guest
+from ...model.guests.guest_config import GuestConfig
+from ...model.ha.ha_config import allowed_nodes
+from ...model.replication.jobs import ReplicationJob
+from ...model.replication.replica_evidence import ReplicaEvidence
 from ...model.state import ClusterState
-from ...model.storage_servers import storages_served_by_guest, storages_served_by_node, storages_with_disks
+from ...model.storage.disk import Disk, DiskKind
+from ...model.verdicts.replica import Evidence, Replica, judge_replica, replicated_disks
+from ...model.verdicts.storage_servers import storages_served_by_guest, storages_served_by_node, storages_with_disks
+from ...model.zfs.datasets import Dataset, DatasetSnapshot, NodeDatasets
 from .copies import Start, Starts
 
 _NO_DATA = frozenset({DiskKind.CDROM, DiskKind.CLOUDINIT, DiskKind.UNUSED})

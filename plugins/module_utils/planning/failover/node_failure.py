@@ -26,10 +26,10 @@ from ...checks.node_failure import (
     no_quorum_finding,
     not_restarted_finding,
 )
-from ...model.cluster import Guest
-from ...model.ha import HaStatus
-from ...model.ha_config import allowed_nodes
-from ...model.release import parse_version
+from ...model.cluster.resources import Guest
+from ...model.ha.ha_config import allowed_nodes
+from ...model.ha.manager import HaStatus
+from ...model.software.release import parse_version
 from ...model.state import ClusterState
 from ..placement.affinity import Affinity, is_running
 from ..placement.capacity import Ledger, ResourceNeed

@@ -9,12 +9,12 @@ from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from ...model.backup import match_copy_to_guest
-from ...model.cluster import Guest
-from ...model.disk import Disk
-from ...model.identity import Sameness
+from ...model.cluster.resources import Guest
+from ...model.guests.backup import match_copy_to_guest
+from ...model.guests.identity import Sameness
 from ...model.state import ClusterState
-from ...model.zfs_facts import pool_errors
+from ...model.storage.disk import Disk
+from ...model.zfs.zfs_facts import pool_errors
 from ..replication.freshness import AgeLimits, JobState, state_by_age, worst_state
 from .layout import SNAPSHOT, dataset_owner, holds_data, leaf_name, locate_copies, names_collide
 

@@ -8,7 +8,7 @@ from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from ...model.disk import Disk
+from ...model.storage.disk import Disk
 from .layout import Datasets, holds_data, is_sent, job_snapshot_times, leaf_name, names_collide
 
 

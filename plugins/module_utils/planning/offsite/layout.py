@@ -11,8 +11,8 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Iterable, Mapping
 
-from ...model.disk import CT_KEYS, VM_KEYS, Disk, DiskKind, parse_ct_disk, parse_vm_disk
-from ...model.grouped import group_by_key
+from ...common.grouped import group_by_key
+from ...model.storage.disk import CT_KEYS, VM_KEYS, Disk, DiskKind, parse_ct_disk, parse_vm_disk
 
 SNAPSHOT = re.compile(r"^rep_(.+)_(\d{4}-\d\d-\d\d_\d\d:\d\d:\d\d)$")
 """Matches the name of a pve-zsync snapshot. The groups are the name of the job and the time of the copy."""

@@ -9,9 +9,9 @@ import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 
-from ...model.disk import Disk, DiskKind
-from ...model.quantity import join_with_and
-from ...model.zfs_space import SpaceNeed, VolumeCopy, ZfsPlace, zfs_space
+from ...common.quantity import join_with_and
+from ...model.storage.disk import Disk, DiskKind
+from ...model.zfs.zfs_space import SpaceNeed, VolumeCopy, ZfsPlace, zfs_space
 from .layout import current_lines, disks_of, holds_data, is_sent, leaf_name, locate_copies
 
 MIB = 2**20
@@ -29,7 +29,7 @@ class SavedCopy:
     :ivar name, tags: the guest's name and tags in the saved configuration.
     :ivar used: bytes of each dataset on the server, where that says how much a node needs.
     :ivar blocks: block size of each volume.
-    :ivar marks: the marks that identify the guest; see :mod:`model.identity`.
+    :ivar marks: the marks that identify the guest; see :mod:`model.guests.identity`.
     """
 
     vmid: int = 0

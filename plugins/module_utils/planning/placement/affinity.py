@@ -8,9 +8,9 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
 from ...checks.placement import STRICT
-from ...model.cluster import Guest
-from ...model.ha_config import HaRule
-from ...model.placement import APART
+from ...model.cluster.resources import Guest
+from ...model.guests.placement import APART
+from ...model.ha.ha_config import HaRule
 from ...model.state import ClusterState
 from .options import Options
 

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
-from ...model.move import MoveFacts
+from ...model.moves.move import MoveFacts
 from .estimate import Rates, estimate_move
 from .moves import MoveBuilder
 from .plan import ParallelLimits

@@ -11,12 +11,12 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from ...model.cluster import Guest
-from ...model.errors import Invalid
-from ...model.grouped import group_by_key
-from ...model.move import Mode
-from ...model.quantity import format_short_list
-from ...model.spelling import suggest_name
+from ...common.errors import Invalid
+from ...common.grouped import group_by_key
+from ...common.quantity import format_short_list
+from ...common.spelling import suggest_name
+from ...model.cluster.resources import Guest
+from ...model.moves.move import Mode
 from .plan import Fate, How, Move, Stay
 from .policy import Policy
 

@@ -9,14 +9,14 @@ from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field
 
 from ...checks.receiving_pool import usable_bytes
-from ...model.cluster import Guest, Node
-from ...model.guest_config import GuestConfig
-from ...model.mapped_devices import free_devices, wanted_device_counts
-from ...model.move import MoveFacts
-from ...model.quantity import format_size
+from ...common.quantity import format_size
+from ...model.cluster.resources import Guest, Node
+from ...model.cluster.thresholds import Thresholds
+from ...model.guests.guest_config import GuestConfig
+from ...model.moves.mapped_devices import free_devices, wanted_device_counts
+from ...model.moves.move import MoveFacts
+from ...model.moves.volume_transfer import Route
 from ...model.state import ClusterState, Load
-from ...model.thresholds import Thresholds
-from ...model.volume_transfer import Route
 
 NO_MEMORY = "no-memory"
 NO_STORAGE = "no-storage"

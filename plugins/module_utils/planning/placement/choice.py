@@ -8,7 +8,7 @@ import logging
 from collections.abc import Callable, Iterable, Sequence
 from typing import NamedTuple
 
-from ...model.cluster import Node
+from ...model.cluster.resources import Node
 from .explain import TargetRefusals
 from .grade import TargetGrade
 from .plan import Move

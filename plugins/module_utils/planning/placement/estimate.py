@@ -10,13 +10,13 @@ from dataclasses import dataclass, field
 from statistics import median
 
 from ...checks.links import known_link_mbit
-from ...model.cluster import Guest
-from ...model.grouped import group_by_key
-from ...model.guest_config import MIB
-from ...model.history import ObservedMove, peak_rates, summarize_moves
-from ...model.move import Mode, MoveFacts
+from ...common.grouped import group_by_key
+from ...model.cluster.history import ObservedMove, peak_rates, summarize_moves
+from ...model.cluster.resources import Guest
+from ...model.cluster.thresholds import Thresholds
+from ...model.guests.guest_config import MIB
+from ...model.moves.move import Mode, MoveFacts
 from ...model.state import ClusterState
-from ...model.thresholds import Thresholds
 
 _BESIDE = {Mode.ONLINE: 3.0, Mode.RESTART: 3.0, Mode.OFFLINE: 0.7}
 """Seconds before copying, and again after it: connecting, starting the guest on the target, cleaning up."""

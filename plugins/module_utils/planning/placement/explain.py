@@ -10,8 +10,8 @@ from functools import cache
 
 from ...checks.finding import Finding, Severity
 from ...checks.pinned import NO_TARGET
-from ...model.cluster import Guest, Node
-from ...model.quantity import format_size
+from ...common.quantity import format_size
+from ...model.cluster.resources import Guest, Node
 from .capacity import NO_MEMORY, NO_STORAGE, Ledger
 from .versions import OLDER_RELEASE
 

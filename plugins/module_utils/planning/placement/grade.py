@@ -11,9 +11,9 @@ from ...checks.finding import Finding
 from ...checks.placement import YIELDS
 from ...checks.protection import BACKUP_LOST
 from ...checks.receiving_pool import UNHEALTHY, is_unhealthy
-from ...model.replica import judge_replica
-from ...model.replication import ReplicationJob
+from ...model.replication.jobs import ReplicationJob
 from ...model.state import ClusterState
+from ...model.verdicts.replica import judge_replica
 
 
 class TargetGrade(NamedTuple):

@@ -6,10 +6,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from ...model.placement import Placement
-from ...model.protection import homes_with_lost_protection
-from ...model.quantity import format_short_list, singular_or_plural
+from ...common.quantity import format_short_list, singular_or_plural
+from ...model.guests.placement import Placement
 from ...model.state import ClusterState
+from ...model.verdicts.protection import homes_with_lost_protection
 from .plan import Plan
 
 _TERRAFORM_TAGS = frozenset({"terraform", "opentofu"})

@@ -12,12 +12,12 @@ from ...checks.judge import HARMS, RISKS, judge_move, judge_scope
 from ...checks.receiving_pool import UNHEALTHY, is_unhealthy
 from ...checks.scope import Scope
 from ...checks.space import check_move_space
-from ...model.cluster import Guest, Node, describe_unnamed_guests
-from ...model.errors import Invalid
-from ...model.move import Mode, MoveFacts, default_move_mode
-from ...model.precondition import Precondition
-from ...model.predicted_precondition import predict_precondition
-from ...model.spelling import match_ignoring_case, suggest_name, unknown_node_message
+from ...common.errors import Invalid
+from ...common.spelling import match_ignoring_case, suggest_name, unknown_node_message
+from ...model.cluster.resources import Guest, Node, describe_unnamed_guests
+from ...model.guests.precondition import Precondition
+from ...model.moves.move import Mode, MoveFacts, default_move_mode
+from ...model.moves.predicted_precondition import predict_precondition
 from ...model.state import ClusterState
 from .options import Options
 

@@ -10,14 +10,14 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from ...checks.finding import Finding, Severity
-from ...model.errors import Invalid
-from ...model.guest_changes import GuestChanges
-from ...model.old_code import OldCode
-from ...model.placement import Placement
+from ...common.errors import Invalid
+from ...model.cluster.thresholds import Thresholds
+from ...model.guests.placement import Placement
+from ...model.moves.storage_map import storage_map_for
+from ...model.records.guest_changes import GuestChanges
+from ...model.software.old_code import OldCode
 from ...model.state import ClusterState
-from ...model.storage_map import storage_map_for
-from ...model.thresholds import Thresholds
-from ...model.zfs_facts import ZfsFacts
+from ...model.zfs.zfs_facts import ZfsFacts
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,8 +8,8 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 
 from ...checks.capacity import MEMORY
-from ...model.move import MoveFacts
-from ...model.volume_transfer import Route
+from ...model.moves.move import MoveFacts
+from ...model.moves.volume_transfer import Route
 from .capacity import NO_MEMORY, NO_STORAGE, Ledger, ResourceNeed, resources_for_move
 from .explain import TargetRefusals
 from .moves import MoveBuilder, find_node

@@ -7,7 +7,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from ...checks.finding import Finding
-from ...model.cluster import Guest
+from ...model.cluster.resources import Guest
 from .capacity import ResourceNeed
 from .explain import TargetRefusals
 from .moves import JudgedMove

@@ -16,11 +16,11 @@ from dataclasses import dataclass, field
 from itertools import groupby
 from typing import Any
 
-from ...model.cluster import Guest
-from ...model.codec import UNSAVED, Malformed, deserialize, serialize
-from ...model.errors import Invalid
-from ...model.move import Mode
-from ...model.software import Software
+from ...common.codec import UNSAVED, Malformed, deserialize, serialize
+from ...common.errors import Invalid
+from ...model.cluster.resources import Guest
+from ...model.moves.move import Mode
+from ...model.software.installation import Software
 from ...model.state import ClusterState
 
 VERSION = 5

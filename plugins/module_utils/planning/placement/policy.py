@@ -9,8 +9,8 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import TypeVar
 
-from ...model.guest_changes import GuestChanges
-from ...model.placement import WantedRule
+from ...model.guests.placement import WantedRule
+from ...model.records.guest_changes import GuestChanges
 from .options import Options
 from .plan import ParallelLimits
 

@@ -8,10 +8,10 @@ from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from ...model.cluster import Guest
-from ...model.errors import MobilityError
-from ...model.final_state import GuestStart, moved_live_at
-from ...model.move import Mode
+from ...common.errors import MobilityError
+from ...model.cluster.resources import Guest
+from ...model.moves.move import Mode
+from ...model.verdicts.final_state import GuestStart, moved_live_at
 from .plan import Move
 
 OPEN = WAITING, SYNCING, MOVING, ALONG = "waiting", "syncing", "moving", "along"

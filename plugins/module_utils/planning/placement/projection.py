@@ -9,15 +9,15 @@ from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Any
 
-from ...model.cluster import Node
-from ...model.discs import without_discs
-from ...model.guest_config import GuestConfig
-from ...model.ha import HaStatus
-from ...model.node_facts import NodeFacts
+from ...model.cluster.node_facts import NodeFacts
+from ...model.cluster.resources import Node
+from ...model.guests.guest_config import GuestConfig
+from ...model.ha.manager import HaStatus
+from ...model.moves.discs import without_discs
+from ...model.moves.storage_map import with_storages
+from ...model.moves.volume_transfer import Route, volume_transfers
 from ...model.state import ClusterState, Load
-from ...model.storage import StorageStatus
-from ...model.storage_map import with_storages
-from ...model.volume_transfer import Route, volume_transfers
+from ...model.storage.storages import StorageStatus
 from .plan import Move
 
 

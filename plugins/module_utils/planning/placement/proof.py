@@ -13,16 +13,16 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from ...checks.receiving_pool import usable_bytes
-from ...model.cluster import Guest
-from ...model.grouped import group_by_key
-from ...model.guest_config import GuestConfig
-from ...model.move import Mode
-from ...model.quantity import format_size, join_with_and
-from ...model.release import Version
+from ...common.grouped import group_by_key
+from ...common.quantity import format_size, join_with_and
+from ...model.cluster.resources import Guest
+from ...model.guests.guest_config import GuestConfig
+from ...model.moves.move import Mode
+from ...model.moves.storage_map import with_storages
+from ...model.moves.volume_transfer import Route, volume_transfers
+from ...model.software.release import Version
 from ...model.state import ClusterState
-from ...model.storage_map import with_storages
-from ...model.storage_types import ZFS
-from ...model.volume_transfer import Route, volume_transfers
+from ...model.storage.storage_types import ZFS
 from .affinity import Affinity
 from .capacity import NO_MEMORY, NO_STORAGE
 from .plan import Fate, How, Move, Proof, Room, Stay, Step, StepKind, rounds_of

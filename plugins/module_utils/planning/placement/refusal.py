@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from ...model.quantity import and_more, format_short_list, singular_or_plural
+from ...common.quantity import and_more, format_short_list, singular_or_plural
 from .causes import is_caused_by_guest
 from .plan import Fate, Plan, Stay
 

@@ -11,11 +11,11 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import TypeVar
 
-from ...model.cluster import Guest
-from ...model.grouped import group_by_key
-from ...model.ha_config import HaRule
-from ...model.placement import APART, Placement, PlacementRule
-from ...model.release import Version
+from ...common.grouped import group_by_key
+from ...model.cluster.resources import Guest
+from ...model.guests.placement import APART, Placement, PlacementRule
+from ...model.ha.ha_config import HaRule
+from ...model.software.release import Version
 from ...model.state import ClusterState
 from .plan import How, Move, Plan, fingerprint, rounds_of
 from .policy import Policy

@@ -12,10 +12,10 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from ...model.cluster import Guest
-from ...model.grouped import group_by_key
-from ...model.placement import APART, Placement, PlacementRule
-from ...model.release import Version
+from ...common.grouped import group_by_key
+from ...model.cluster.resources import Guest
+from ...model.guests.placement import APART, Placement, PlacementRule
+from ...model.software.release import Version
 from ...model.state import ClusterState
 from .affinity import Affinity
 from .capacity import Ledger, ResourceNeed, resources_for_move

@@ -13,8 +13,8 @@ from collections import Counter, defaultdict, deque
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, field
 
+from ...model.cluster.thresholds import Thresholds
 from ...model.state import ClusterState
-from ...model.thresholds import Thresholds
 from .affinity import Affinity
 from .capacity import Ledger, ResourceNeed
 from .estimate import Rates

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator
 
 from ...checks.finding import Finding, Severity
 from ...checks.storage_servers import check_guest_shutdown, check_node_restart
-from ...model.grouped import group_by_key
+from ...common.grouped import group_by_key
 from ...model.state import ClusterState
 from .plan import Fate, Stay, Step, StepKind
 

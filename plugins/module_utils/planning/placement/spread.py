@@ -7,8 +7,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from ...model.cluster import Guest
-from ...model.move import Mode
+from ...model.cluster.resources import Guest
+from ...model.moves.move import Mode
 from ...model.state import ClusterState
 from .affinity import Affinity
 from .budgets import budgets_of

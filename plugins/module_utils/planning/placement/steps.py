@@ -8,9 +8,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import chain
 
-from ...model.grouped import group_by_key
-from ...model.move import Mode, MoveFacts
-from ...model.storage_map import is_same_pool
+from ...common.grouped import group_by_key
+from ...model.moves.move import Mode, MoveFacts
+from ...model.moves.storage_map import is_same_pool
 from .budgets import DisruptionBudget
 from .estimate import HA_OVERHEAD, Estimate, Rates, estimate_move
 from .placed import PlacedGuest

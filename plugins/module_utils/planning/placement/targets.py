@@ -9,13 +9,13 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from itertools import chain, islice
 
-from ...model.cluster import Guest, Node
-from ...model.condition import Condition
-from ...model.move import Mode, MoveFacts
-from ...model.placement import Placement
-from ...model.protection import lost_by_move, moves_can_lose_backups
-from ...model.release import Version
+from ...model.cluster.condition import Condition
+from ...model.cluster.resources import Guest, Node
+from ...model.guests.placement import Placement
+from ...model.moves.move import Mode, MoveFacts
+from ...model.software.release import Version
 from ...model.state import ClusterState
+from ...model.verdicts.protection import lost_by_move, moves_can_lose_backups
 from .affinity import Affinity, is_running
 from .budgets import budgets_of
 from .capacity import Ledger, ResourceNeed, resources_for_move

@@ -8,13 +8,13 @@ from collections.abc import Collection, Container, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
-from ...model.cluster import Guest
-from ...model.condition import Condition
-from ...model.final_state import ClosingLook, GuestEnd, GuestStart, describe_failed_guests, start_instructions
-from ...model.ha import MAY_START
-from ...model.protection import Loss, protection_losses
-from ...model.quantity import format_count, format_short_list, singular_or_plural
+from ...common.quantity import format_count, format_short_list, singular_or_plural
+from ...model.cluster.condition import Condition
+from ...model.cluster.resources import Guest
+from ...model.ha.manager import MAY_START
 from ...model.state import ClusterState
+from ...model.verdicts.final_state import ClosingLook, GuestEnd, GuestStart, describe_failed_guests, start_instructions
+from ...model.verdicts.protection import Loss, protection_losses
 from .plan import Fate, Stay
 from .progress import FAILED, MAINTENANCE, DrainMove
 from .targets import EXCLUDED

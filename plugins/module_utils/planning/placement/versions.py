@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from ...model.release import Version, parse_version
+from ...model.software.release import Version, parse_version
 from ...model.state import ClusterState
 
 OLDER_RELEASE = "older-release"

@@ -9,8 +9,8 @@ import enum
 from ...checks import cpu
 from ...checks.finding import Finding, block
 from ...checks.pinned import STAYING_IS_SHORTER
-from ...model.move import Mode
-from ...model.quantity import format_duration
+from ...common.quantity import format_duration
+from ...model.moves.move import Mode
 from .estimate import Rates, estimate_move
 from .placed import PlacedGuest
 from .plan import How

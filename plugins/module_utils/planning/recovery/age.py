@@ -6,8 +6,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from ...model.quantity import format_duration
-from ...model.schedule import DAY, longest_gap
+from ...common.quantity import format_duration
+from ...model.replication.schedule import DAY, longest_gap
 from ..replication.freshness import MISSED_RUNS
 
 SLACK_S = 1800

@@ -7,8 +7,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from ...checks.ha import stuck_manager_finding
-from ...model.cluster import Guest
-from ...model.ha_config import HaRule
+from ...model.cluster.resources import Guest
+from ...model.ha.ha_config import HaRule
 from ...model.state import ClusterState
 
 

@@ -8,11 +8,11 @@ import shlex
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
-from ...model.ceph import Ceph
-from ...model.ha_config import HaRule
-from ...model.propstring import parse_properties
-from ...model.quantity import join_with_and
-from ...model.recovery import recover_node_command
+from ...common.propstring import parse_properties
+from ...common.quantity import join_with_and
+from ...model.cluster.ceph import Ceph
+from ...model.ha.ha_config import HaRule
+from ...model.records.recovery import recover_node_command
 from ...model.state import ClusterState
 
 Leftover = tuple[str, str]

@@ -10,8 +10,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
-from ...model.datasets import Dataset
-from ...model.disk import Disk, DiskKind
+from ...model.storage.disk import Disk, DiskKind
+from ...model.zfs.datasets import Dataset
 from .shutdown import PastTask
 
 RETRY_S = 300

@@ -10,13 +10,13 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 
-from ...model.cluster import Guest
-from ...model.datasets import Dataset, newest_common_snapshot
-from ...model.quantity import join_with_and
-from ...model.record import format_utc
-from ...model.recovery import recover_node_command
-from ...model.replica_failure import load_key_command
+from ...common.quantity import join_with_and
+from ...model.cluster.resources import Guest
+from ...model.records.record import format_utc
+from ...model.records.recovery import recover_node_command
+from ...model.replication.replica_failure import load_key_command
 from ...model.state import ClusterState
+from ...model.zfs.datasets import Dataset, newest_common_snapshot
 from .plan import Casualty, Rescue, RescuePolicy
 from .rollback import plan_rollback
 

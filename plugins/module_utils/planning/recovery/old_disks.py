@@ -6,7 +6,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
-from ...model.datasets import Dataset, DatasetSnapshot
+from ...model.zfs.datasets import Dataset, DatasetSnapshot
 
 CLOUDINIT_MOST = 16 * 2**20
 """The most bytes that a cloud-init drive can hold. It has 4 MiB, and takes more on raidz."""

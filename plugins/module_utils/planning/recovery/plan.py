@@ -7,20 +7,20 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from ...model.cluster import Guest, Node
-from ...model.datasets import Dataset, DatasetSnapshot, NodeDatasets, PoolRoom, locked_roots, newest_common_snapshot
-from ...model.disk import Disk, DiskKind
-from ...model.guest_config import GuestConfig, parse_guest_config, values_at_start
-from ...model.placement import Placement, PlacementRule
-from ...model.propstring import natural_sort_key, parse_int, parse_properties
-from ...model.quantity import format_short_clauses, format_size, join_with_and
-from ...model.recovery import KIND
-from ...model.replica import Replica, dataset_of, judge_replica
-from ...model.replica_evidence import ReplicaEvidence
-from ...model.replication import ReplicationJob
-from ...model.schedule import DEFAULT
+from ...common.propstring import natural_sort_key, parse_int, parse_properties
+from ...common.quantity import format_short_clauses, format_size, join_with_and
+from ...model.cluster.resources import Guest, Node
+from ...model.cluster.thresholds import Thresholds
+from ...model.guests.guest_config import GuestConfig, parse_guest_config, values_at_start
+from ...model.guests.placement import Placement, PlacementRule
+from ...model.records.recovery import KIND
+from ...model.replication.jobs import ReplicationJob
+from ...model.replication.replica_evidence import ReplicaEvidence
+from ...model.replication.schedule import DEFAULT
 from ...model.state import ClusterState
-from ...model.thresholds import Thresholds
+from ...model.storage.disk import Disk, DiskKind
+from ...model.verdicts.replica import Replica, dataset_of, judge_replica
+from ...model.zfs.datasets import Dataset, DatasetSnapshot, NodeDatasets, PoolRoom, locked_roots, newest_common_snapshot
 from ..failover.copies import Starts
 from ..failover.drill import LAST
 from ..placement.capacity import Ledger, ResourceNeed

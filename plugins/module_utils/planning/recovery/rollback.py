@@ -8,7 +8,7 @@ import shlex
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 
-from ...model.datasets import Dataset, DatasetSnapshot, NodeDatasets, SpaceNeed, unpin_commands
+from ...model.zfs.datasets import Dataset, DatasetSnapshot, NodeDatasets, SpaceNeed, unpin_commands
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

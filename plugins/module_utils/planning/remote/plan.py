@@ -11,14 +11,14 @@ from ...checks import network
 from ...checks.effects import GUEST_ENTERS_CLUSTER, GUEST_LEAVES_CLUSTER
 from ...checks.finding import Finding, Severity
 from ...checks.remote import judge_guest, judge_node
-from ...model.cluster import Guest, Node
-from ...model.guest_config import GuestConfig
-from ...model.ha_config import HaRule
-from ...model.move import MoveFacts, default_move_mode
-from ...model.precondition import Precondition
-from ...model.predicted_precondition import predict_precondition
-from ...model.remote import ClusterFacts, Departure, Transfer
-from ...model.running import RunningVm
+from ...model.cluster.resources import Guest, Node
+from ...model.cluster.running import RunningVm
+from ...model.guests.guest_config import GuestConfig
+from ...model.guests.precondition import Precondition
+from ...model.ha.ha_config import HaRule
+from ...model.moves.move import MoveFacts, default_move_mode
+from ...model.moves.predicted_precondition import predict_precondition
+from ...model.moves.remote import ClusterFacts, Departure, Transfer
 from ...model.state import ClusterState
 from ..placement.capacity import Ledger, resources_for_move
 from ..placement.grade import has_unhealthy_pool

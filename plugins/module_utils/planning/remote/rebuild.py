@@ -13,13 +13,13 @@ from ...checks.finding import Finding
 from ...checks.ha_rules import RuleChange
 from ...checks.remote import CANNOT_REBUILD, HA_LOCAL
 from ...checks.remote_access import Grant, missing_privileges, replication_privilege
-from ...model.cluster import Guest
-from ...model.ha_config import HaRule, allowed_nodes
-from ...model.quantity import format_short_list
-from ...model.release import parse_version
-from ...model.remote import Belongings, ClusterFacts, Departure, Transfer
-from ...model.replication import ReplicationJob
-from ...model.storage_types import ZFS
+from ...common.quantity import format_short_list
+from ...model.cluster.resources import Guest
+from ...model.ha.ha_config import HaRule, allowed_nodes
+from ...model.moves.remote import Belongings, ClusterFacts, Departure, Transfer
+from ...model.replication.jobs import ReplicationJob
+from ...model.software.release import parse_version
+from ...model.storage.storage_types import ZFS
 from ..placement.capacity import Ledger, ResourceNeed
 from ..replication.ha_rules import PREFIX, replica_rule_name
 

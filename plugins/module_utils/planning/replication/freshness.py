@@ -13,8 +13,8 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
-from ...model.replica import Replica
-from ...model.replication import ReplicationJob
+from ...model.replication.jobs import ReplicationJob
+from ...model.verdicts.replica import Replica
 
 MINUTE = 60
 REMEMBERED = 20

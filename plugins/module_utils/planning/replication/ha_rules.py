@@ -13,9 +13,9 @@ from dataclasses import dataclass, field, replace
 
 from ...checks.effects import RULE_IS_WRITTEN
 from ...checks.ha_rules import RuleChange
-from ...model.ha_config import NODES, HaResource, HaRule
-from ...model.propstring import natural_sort_key
-from ...model.quantity import singular_or_plural
+from ...common.propstring import natural_sort_key
+from ...common.quantity import singular_or_plural
+from ...model.ha.ha_config import NODES, HaResource, HaRule
 
 PREFIX = "replicas-"
 LONGEST = 60

@@ -7,10 +7,10 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from ...model.cluster import Guest, Node
-from ...model.grouped import group_by_key
-from ...model.replication import ReplicationJob
-from ...model.schedule import DEFAULT, parse_schedule
+from ...common.grouped import group_by_key
+from ...model.cluster.resources import Guest, Node
+from ...model.replication.jobs import ReplicationJob
+from ...model.replication.schedule import DEFAULT, parse_schedule
 from .replica_set import GuestPlan, Settings, effective_jobs, plan_guest_jobs
 from .schedule_spread import Key, WantedJob, spread_schedules
 

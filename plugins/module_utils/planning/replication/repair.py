@@ -13,15 +13,15 @@ from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from ...model.cluster import Guest
-from ...model.datasets import Dataset, NodeDatasets, PoolRoom
-from ...model.quantity import format_size, join_with_and
-from ...model.recovery import holding_recovery_node
-from ...model.replica import Replica, dataset_of, replicated_disks
-from ...model.replica_failure import load_key_command
+from ...common.quantity import format_size, join_with_and
+from ...model.cluster.resources import Guest
+from ...model.records.recovery import holding_recovery_node
+from ...model.replication.replica_failure import load_key_command
 from ...model.state import ClusterState
-from ...model.storage import SeenVolume
-from ...model.unused import VolumeUse, VolumeUsers
+from ...model.storage.storages import SeenVolume
+from ...model.verdicts.replica import Replica, dataset_of, replicated_disks
+from ...model.verdicts.unused import VolumeUse, VolumeUsers
+from ...model.zfs.datasets import Dataset, NodeDatasets, PoolRoom
 
 Command = tuple[str, ...]
 HARMLESS_LOCKS = (None, "backup")

@@ -17,12 +17,12 @@ from ...checks.effects import REPLICA_GOES
 from ...checks.finding import Finding
 from ...checks.replica_loss import ReplicaLoss
 from ...checks.replication_jobs import check_old_volumes, check_stale_volumes
-from ...model.cluster import Guest, Node
-from ...model.quantity import format_short_list
-from ...model.recovery import holding_recovery_node, recover_node_command
-from ...model.replica import Replica
-from ...model.replication import ReplicationJob
-from ...model.schedule import is_same_schedule
+from ...common.quantity import format_short_list
+from ...model.cluster.resources import Guest, Node
+from ...model.records.recovery import holding_recovery_node, recover_node_command
+from ...model.replication.jobs import ReplicationJob
+from ...model.replication.schedule import is_same_schedule
+from ...model.verdicts.replica import Replica
 
 MIGRATING = "migrate"
 

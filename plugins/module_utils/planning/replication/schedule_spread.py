@@ -13,7 +13,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
-from ...model.schedule import Event, format_schedule, parse_schedule
+from ...model.replication.schedule import Event, format_schedule, parse_schedule
 
 TOLERATED = 1
 """How many jobs a minute may have beyond an even spread before any schedule is changed."""

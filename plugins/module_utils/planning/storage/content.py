@@ -12,14 +12,14 @@ import enum
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 
-from ...model.cluster import Guest
-from ...model.disk import Disk, volume_name
-from ...model.disk_move import StoragePlace, StoredVolume
-from ...model.guest_config import GuestConfig
-from ...model.propstring import natural_sort_key
+from ...common.propstring import natural_sort_key
+from ...model.cluster.resources import Guest
+from ...model.guests.guest_config import GuestConfig
+from ...model.moves.disk_move import StoragePlace, StoredVolume
 from ...model.state import ClusterState
-from ...model.storage import DISKS, SeenVolume, StorageStatus, storage_aliases
-from ...model.unused import VolumeUse, VolumeUsers, VolumeVerdict
+from ...model.storage.disk import Disk, volume_name
+from ...model.storage.storages import DISKS, SeenVolume, StorageStatus, storage_aliases
+from ...model.verdicts.unused import VolumeUse, VolumeUsers, VolumeVerdict
 
 
 class VolumeRole(enum.Enum):

@@ -15,14 +15,14 @@ from ...checks.finding import Finding, Severity
 from ...checks.judge import judge_disks
 from ...checks.receiving_pool import is_unhealthy, usable_bytes
 from ...checks.storage_servers import check_guest_shutdown
-from ...model.cluster import Guest
-from ...model.disk import Disk, DiskKind, owner_of
-from ...model.disk_move import DiskMove, StoragePlace
-from ...model.errors import Invalid
-from ...model.propstring import natural_sort_key
-from ...model.quantity import format_size
+from ...common.errors import Invalid
+from ...common.propstring import natural_sort_key
+from ...common.quantity import format_size
+from ...model.cluster.resources import Guest
+from ...model.moves.disk_move import DiskMove, StoragePlace
 from ...model.state import ClusterState
-from ...model.storage import DISK_CONTENT, accepted_disk_content, may_be_same_volume
+from ...model.storage.disk import Disk, DiskKind, owner_of
+from ...model.storage.storages import DISK_CONTENT, accepted_disk_content, may_be_same_volume
 from ..placement.moves import find_node
 from .content import FoundDisk, FoundVolume, Inventory, VolumeRole, classify_volumes
 

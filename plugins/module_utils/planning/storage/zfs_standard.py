@@ -12,12 +12,12 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from ...checks.finding import Finding, Severity, block, warn
-from ...model.cluster import Guest
-from ...model.codec import serialize
-from ...model.propstring import natural_sort_key, parse_list
-from ...model.quantity import format_count
-from ...model.storage import DISK_CONTENT, DISKS, Storage, accepted_disk_content
-from ...model.zfs_storage import (
+from ...common.codec import serialize
+from ...common.propstring import natural_sort_key, parse_list
+from ...common.quantity import format_count
+from ...model.cluster.resources import Guest
+from ...model.storage.storages import DISK_CONTENT, DISKS, Storage, accepted_disk_content
+from ...model.storage.zfs_storage import (
     CONTENT,
     Fixed,
     StorageChange,

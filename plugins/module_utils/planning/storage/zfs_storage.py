@@ -10,11 +10,11 @@ from dataclasses import dataclass, replace
 from ...checks.effects import STORAGE_GOES
 from ...checks.finding import Finding, Severity, block, finding
 from ...checks.storage_loss import StorageLoss
-from ...model.propstring import natural_sort_key
-from ...model.storage import Storage, accepted_disk_content
-from ...model.storage_types import ZFS
-from ...model.unknown import remedy_for
-from ...model.zfs_storage import StorageChange
+from ...common.propstring import natural_sort_key
+from ...model.cluster.unknown import remedy_for
+from ...model.storage.storage_types import ZFS
+from ...model.storage.storages import Storage, accepted_disk_content
+from ...model.storage.zfs_storage import StorageChange
 
 
 @dataclass(frozen=True, slots=True)

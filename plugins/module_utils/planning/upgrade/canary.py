@@ -6,11 +6,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from ...model.cluster import Guest
-from ...model.old_code import QEMU_PACKAGE
-from ...model.quantity import format_short_list, singular_or_plural
+from ...common.quantity import format_short_list, singular_or_plural
+from ...model.cluster.resources import Guest
+from ...model.software.old_code import QEMU_PACKAGE
+from ...model.software.version import is_older_version
 from ...model.state import ClusterState
-from ...model.version import is_older_version
 from ..placement.affinity import is_running
 from ..placement.policy import Policy
 from ..placement.versions import nodes_without_return

@@ -6,8 +6,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from ...model.cluster import Guest
-from ...model.placement import Placement, PlacementRule
+from ...model.cluster.resources import Guest
+from ...model.guests.placement import Placement, PlacementRule
 
 
 def returns_breaking_rules(

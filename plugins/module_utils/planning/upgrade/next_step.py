@@ -7,8 +7,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass, fields, replace
 
-from ...model.errors import Invalid
-from ...model.propstring import natural_sort_key
+from ...common.errors import Invalid
+from ...common.propstring import natural_sort_key
 from ..placement.plan import Step
 from .progress import NodeProgress, NodeStep, UpgradeChoices
 

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from ...model.cluster import Guest
+from ...model.cluster.resources import Guest
 from ...model.state import ClusterState
 from ..placement.plan import Plan, Stay, StepKind
 

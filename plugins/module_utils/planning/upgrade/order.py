@@ -12,9 +12,9 @@ import functools
 from collections import Counter
 from collections.abc import Container, Mapping, Sequence
 
-from ...model.grouped import group_by_key
-from ...model.propstring import natural_sort_key
-from ...model.release import Version
+from ...common.grouped import group_by_key
+from ...common.propstring import natural_sort_key
+from ...model.software.release import Version
 from ...model.state import ClusterState
 from ..placement.affinity import Affinity, is_running
 from .policy import UpgradePolicy

@@ -8,15 +8,15 @@ from collections.abc import Iterable, Mapping
 from dataclasses import replace
 
 from ...checks.tasks import after_temporary_tasks
-from ...model.cluster import Node
-from ...model.errors import Invalid
-from ...model.grouped import group_by_key
-from ...model.ha_config import HaRule
-from ...model.pending_undo import deferred_returns
-from ...model.quantity import format_short_list
-from ...model.record import WorkRecord
-from ...model.release import Version, parse_version
+from ...common.errors import Invalid
+from ...common.grouped import group_by_key
+from ...common.quantity import format_short_list
+from ...model.cluster.resources import Node
+from ...model.ha.ha_config import HaRule
+from ...model.records.record import WorkRecord
+from ...model.software.release import Version, parse_version
 from ...model.state import ClusterState
+from ...model.verdicts.pending_undo import deferred_returns
 from ..drain import findings_as_sentences, version_of
 from ..placement.affinity import Affinity
 from ..placement.bounds import seconds_at_least, unavoidable_extra_moves

@@ -8,7 +8,7 @@ import enum
 from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
 
-from ...model.release import Version, parse_version
+from ...model.software.release import Version, parse_version
 from ..placement.policy import Pinned, Policy
 from ..placement.versions import version_above_all
 

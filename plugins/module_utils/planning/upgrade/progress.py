@@ -11,8 +11,8 @@ from dataclasses import dataclass, field
 from itertools import accumulate, pairwise
 from typing import Any
 
-from ...model.codec import Malformed, deserialize, serialize
-from ...model.hypervisor import Versions, why_invalid
+from ...common.codec import Malformed, deserialize, serialize
+from ...model.software.hypervisor import Versions, why_invalid
 from ..guest_actions import ACTIONS, Owed
 from ..placement.policy import Pinned
 from .policy import Homing

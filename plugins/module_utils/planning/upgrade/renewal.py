@@ -9,10 +9,10 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from ...model.cluster import Guest
-from ...model.old_code import QEMU_PACKAGE
+from ...model.cluster.resources import Guest
+from ...model.software.old_code import QEMU_PACKAGE
+from ...model.software.version import is_older_version
 from ...model.state import ClusterState
-from ...model.version import is_older_version
 from ..drain import stay_of
 from ..placement.explain import TargetRefusals
 from ..placement.plan import How, Stay

@@ -7,11 +7,11 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 
-from ...model.errors import Invalid
-from ...model.propstring import natural_sort_key
-from ...model.release import Version
-from ...model.replica import judge_replica
+from ...common.errors import Invalid
+from ...common.propstring import natural_sort_key
+from ...model.software.release import Version
 from ...model.state import ClusterState
+from ...model.verdicts.replica import judge_replica
 from ..placement.affinity import Affinity, is_running
 from ..placement.capacity import Ledger
 from .partition import Partition

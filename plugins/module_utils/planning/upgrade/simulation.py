@@ -11,13 +11,13 @@ from functools import cache
 
 from ...checks.finding import Finding
 from ...checks.pinned import STAYING_IS_SHORTER
-from ...model.grouped import group_by_key
-from ...model.guest_changes import GuestChanges, merge_changes
-from ...model.move import Mode
-from ...model.placement import PlacementRule
-from ...model.propstring import natural_sort_key
-from ...model.quantity import and_more
-from ...model.release import Version
+from ...common.grouped import group_by_key
+from ...common.propstring import natural_sort_key
+from ...common.quantity import and_more
+from ...model.guests.placement import PlacementRule
+from ...model.moves.move import Mode
+from ...model.records.guest_changes import GuestChanges, merge_changes
+from ...model.software.release import Version
 from ...model.state import ClusterState
 from ..drain import stay_of, version_of
 from ..placement.affinity import Affinity, is_running

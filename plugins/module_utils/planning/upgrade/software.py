@@ -7,11 +7,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from ...model.grouped import group_by_key
-from ...model.hypervisor import KERNEL, MANAGER, differing_versions
-from ...model.old_code import QEMU_PACKAGE
-from ...model.propstring import natural_sort_key
-from ...model.software import HeldBack, Software, VersionChange
+from ...common.grouped import group_by_key
+from ...common.propstring import natural_sort_key
+from ...model.software.hypervisor import KERNEL, MANAGER, differing_versions
+from ...model.software.installation import HeldBack, Software, VersionChange
+from ...model.software.old_code import QEMU_PACKAGE
 from .progress import NodeStep, UpgradeProgress
 
 _PARTS = {

@@ -9,9 +9,9 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
-from ...model.errors import Invalid
-from ...model.ignoring import ignoring
-from ...model.quantity import format_duration, format_short_list, parse_seconds
+from ...common.errors import Invalid
+from ...common.ignoring import ignoring
+from ...common.quantity import format_duration, format_short_list, parse_seconds
 from ..placement.plan import Step
 
 JUST_PASSED = timedelta(hours=6)

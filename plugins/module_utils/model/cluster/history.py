@@ -1,0 +1,71 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Past migrations, whose rates are used to plan time windows instead of the sizes of disks."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from statistics import median
+
+from ...common.grouped import group_by_key
+from ...common.names import NodeName, TaskId
+
+
+@dataclass(frozen=True, slots=True)
+class ObservedMove:
+    """A past migration that succeeded.
+
+    Times are in seconds.
+
+    :ivar bytes: the bytes that were copied according to the log; 0 if the log does not say.
+    :ivar rate: the bytes a second during the copy, according to the log; None if the copy took less than a second or
+        two.
+    :ivar downtime_ms: pause of a live migration; None for all others.
+    """
+
+    upid: TaskId
+    vmid: int
+    type: str
+    source: NodeName
+    target: NodeName | None
+    start: int
+    seconds: int
+    bytes: int = 0
+    downtime_ms: int | None = None
+    rate: float | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Observed:
+    """The median rate (bytes a second) and downtime of several moves; None where no move has one."""
+
+    moves: int
+    rate: float | None
+    downtime_ms: float | None
+
+
+def summarize_moves(moves: Iterable[ObservedMove]) -> Observed:
+    """Return the number of moves, and their median rate and downtime.
+
+    Medians keep one unusual move from counting.
+    """
+    known = list(moves)
+    rates = [move.rate for move in known if move.rate is not None]
+    pauses = [move.downtime_ms for move in known if move.downtime_ms is not None]
+    return Observed(len(known), median(rates) if rates else None, float(median(pauses)) if pauses else None)
+
+
+def peak_rates(moves: Iterable[ObservedMove]) -> tuple[float, float]:
+    """Return the highest observed rate of one move, and of one node's concurrent moves together.
+
+    Both are in bytes a second, and 0 if unknown.
+    """
+    alone = together = 0.0
+    for of_node in group_by_key((move.source, move) for move in moves if move.rate).values():
+        for move in of_node:
+            middle = move.start + move.seconds / 2
+            concurrent = [other.rate or 0.0 for other in of_node if other.start <= middle < other.start + other.seconds]
+            alone = max(alone, move.rate or 0.0)
+            together = max(together, sum(concurrent))
+    return alone, together

@@ -1,0 +1,162 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What the HA manager is told: resources, rules, and the groups of releases before 9.0 (docs/proxmox-ve.md §7)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from ...common.codec import from_api_row
+from ...common.grouped import group_by_key
+from ...common.names import NodeName, RuleName, Sentence
+from ...common.propstring import parse_bool, parse_list
+
+NODES, RESOURCES = "node-affinity", "resource-affinity"
+FORMER_GROUP = "ha-group-"
+"""The upgrade to Proxmox VE 9 turns each group into a rule with this prefix."""
+
+
+@dataclass(frozen=True, slots=True)
+class HaResource:
+    """The HA configuration of one guest.
+
+    :ivar sid: such as ``vm:100`` or ``ct:200``.
+    :ivar state: ``started``, ``stopped``, ``disabled`` or ``ignored``.
+    """
+
+    sid: str
+    state: str = "started"
+    max_restart: int = 1
+    max_relocate: int = 1
+    failback: bool = True
+    group: RuleName | None = None
+
+    @property
+    def vmid(self) -> int:
+        number = self.sid.rpartition(":")[2]
+        return int(number) if number.isdigit() else 0
+
+
+@dataclass(frozen=True, slots=True)
+class HaRule:
+    """An HA rule, or an HA group expressed as the equivalent rule.
+
+    :ivar type: ``node-affinity`` or ``resource-affinity``.
+    :ivar sids: the IDs of the resources to which the rule applies.
+    :ivar positive: whether the rule keeps its resources together, or on ``nodes``. Otherwise it keeps them apart, or
+        off ``nodes``.
+    :ivar nodes: the priority of each node of a node affinity rule, by name.
+    :ivar strict: whether the resources may only run on ``nodes``.
+    :ivar errors: the reasons why the HA manager ignores the rule.
+    :ivar group: whether the rule stands for an HA group.
+    :ivar failback: whether the guests of a group return to nodes of higher priority. Since 9.0, this is a setting of
+        each resource.
+    """
+
+    id: RuleName
+    type: str
+    sids: tuple[str, ...] = ()
+    positive: bool = True
+    nodes: Mapping[NodeName, int] = field(default_factory=dict)
+    strict: bool = False
+    disabled: bool = False
+    errors: tuple[Sentence, ...] = ()
+    group: bool = False
+    failback: bool = True
+
+    @property
+    def active(self) -> bool:
+        """Whether the rule is enabled and has no errors."""
+        return not self.disabled and not self.errors
+
+    @property
+    def name(self) -> str:
+        """The rule's ID without the prefix that the upgrade gives to former groups."""
+        return self.id.removeprefix(FORMER_GROUP)
+
+    def prefers(self, node: str, other: str) -> bool:
+        """Return whether this node affinity rule prefers ``node`` to ``other``."""
+        if not self.positive:
+            return other in self.nodes and node not in self.nodes
+        return self.nodes.get(node, -1) > self.nodes.get(other, -1)
+
+
+def parse_ha_resource(row: Mapping[str, Any]) -> HaResource:
+    """Read a row of ``GET /cluster/ha/resources``, which omits defaults."""
+    sid, kind = str(row["sid"]), row.get("type")
+    state = str(row.get("state") or "started")
+    return from_api_row(
+        HaResource,
+        row,
+        sid=sid if ":" in sid else f"{kind or 'vm'}:{sid}",
+        state="started" if state == "enabled" else state,
+    )
+
+
+def parse_ha_rule(row: Mapping[str, Any]) -> HaRule:
+    """Read a row of ``GET /cluster/ha/rules``."""
+    errors = row.get("errors") or {}
+    return HaRule(
+        id=str(row["rule"]),
+        type=str(row.get("type", "")),
+        sids=parse_list(row.get("resources")),
+        positive=str(row.get("affinity") or "positive") == "positive",
+        nodes=_parse_priorities(row.get("nodes")),
+        strict=parse_bool(row.get("strict")),
+        disabled=parse_bool(row.get("disable")),
+        errors=tuple(_flatten_errors(errors)),
+    )
+
+
+def parse_groups_as_rules(rows: Iterable[Mapping[str, Any]], resources: Iterable[HaResource]) -> tuple[HaRule, ...]:
+    """Read ``GET /cluster/ha/groups``. Each group becomes a node affinity rule of its resources."""
+    members = group_by_key((resource.group, resource.sid) for resource in resources)
+    return tuple(
+        HaRule(
+            id=str(row["group"]),
+            type="node-affinity",
+            sids=tuple(sorted(members.get(str(row["group"]), ()))),
+            positive=True,
+            nodes=_parse_priorities(row.get("nodes")),
+            strict=parse_bool(row.get("restricted")),
+            group=True,
+            failback=not parse_bool(row.get("nofailback")),
+        )
+        for row in rows
+    )
+
+
+def allowed_nodes(rules: Iterable[HaRule], nodes: Iterable[str]) -> frozenset[str]:
+    """Return the nodes on which these rules let the HA manager run a resource.
+
+    The HA manager does not take replicas into account (§7.9).
+    """
+    allowed = frozenset(nodes)
+    for rule in rules:
+        if rule.type != "node-affinity" or not rule.active:
+            continue
+        if not rule.positive:
+            allowed -= rule.nodes.keys()
+        elif rule.strict:
+            allowed &= rule.nodes.keys()
+    return allowed
+
+
+def _parse_priorities(value: Any) -> dict[str, int]:
+    """Parse a list of ``node:priority`` into priorities by node; the default is 0."""
+    found = {}
+    for word in parse_list(value):
+        name, _colon, priority = word.partition(":")
+        found[name] = int(priority) if priority.isdigit() else 0
+    return found
+
+
+def _flatten_errors(errors: Any) -> list[str]:
+    """Flatten nested errors such as ``{option: [message, …]}`` into a list of messages."""
+    if isinstance(errors, Mapping):
+        return [text for key in sorted(errors) for text in _flatten_errors(errors[key])]
+    if isinstance(errors, list | tuple):
+        return [text for item in errors for text in _flatten_errors(item)]
+    return [" ".join(str(errors).split())]

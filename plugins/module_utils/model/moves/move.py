@@ -1,0 +1,188 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The request and the facts for moving one guest to another node."""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from functools import cached_property
+
+from ..cluster.resources import Guest, Node
+from ..cluster.thresholds import Thresholds
+from ..guests.guest_config import GuestConfig
+from ..guests.placement import Placement
+from ..guests.precondition import LocalDisk, Precondition
+from ..ha.ha_config import HaRule
+from ..ha.manager import HaStatus
+from ..records.guest_changes import GuestChanges
+from ..replication.jobs import ReplicationJob
+from ..state import ClusterState, Load
+from ..storage.disk import DiskKind
+from .discs import discs_to_eject, without_discs
+from .predicted_precondition import local_disks
+from .volume_transfer import VolumeTransfer, volume_transfers
+
+
+class Mode(enum.Enum):
+    """How a guest moves."""
+
+    ONLINE = "online"
+    RESTART = "restart"
+    OFFLINE = "offline"
+
+
+def default_move_mode(guest: Guest, running: bool) -> Mode:
+    """Return the mode that keeps a guest in its state, with the shortest pause."""
+    if not running:
+        return Mode.OFFLINE
+    return Mode.ONLINE if guest.type == "qemu" else Mode.RESTART
+
+
+def changes_by_move(
+    state: ClusterState, guest: Guest, discs: Mapping[str, str], storage_map: Mapping[str, str], mode: Mode
+) -> GuestChanges:
+    """Return how a guest is before a move that takes out these discs and changes these storages."""
+    config = state.config(guest.vmid) if storage_map else None
+    storages = {}
+    for disk in config.disks if config is not None else ():
+        storage = state.storage(disk.storage or "")
+        if storage is not None and not storage.shared and disk.kind is not DiskKind.CDROM:
+            storages[disk.key] = storage.id
+    return GuestChanges(guest.vmid, discs, storages, restarted=guest.type == "qemu" and mode is Mode.RESTART)
+
+
+@dataclass(frozen=True)
+class MoveFacts:
+    """The move of one guest to a node, with the facts needed to check it.
+
+    :ivar storage_map: source storage → target storage; the key ``""`` is the default for all others.
+    :ivar ha: the status of the HA manager; None if it does not handle the guest.
+    :ivar rules: the guest's HA rules, if HA manages it.
+    :ivar state: the cluster, as far as it was read: ``migrate`` asks for little, ``preflight`` for everything. A check
+        that needs a part asks whether the state knows it.
+    :ivar arriving: vmids of guests that the same work brings to the target, this one not among them.
+    :ivar leaving: the VMIDs of the guests that the same work first takes away from the target.
+    :ivar along: whether an HA rule takes the guest along with another one, so that the HA manager starts the move, by
+        force.
+    :ivar bwlimit: the requested bandwidth limit in KiB/s; 0 for no limit.
+    :ivar following: guests that are kept together with this one, and that the same work will bring to the target.
+    :ivar eject: whether discs that the target lacks are taken out first.
+    """
+
+    guest: Guest
+    target: Node
+    mode: Mode
+    precondition: Precondition
+    ha: HaStatus | None = None
+    replication: tuple[ReplicationJob, ...] = ()
+    with_local_disks: bool = True
+    storage_map: Mapping[str, str] = field(default_factory=dict)
+    rules: tuple[HaRule, ...] = ()
+    state: ClusterState = field(default_factory=ClusterState)
+    thresholds: Thresholds = field(default_factory=Thresholds)
+    arriving: frozenset[int] = frozenset()
+    leaving: frozenset[int] = frozenset()
+    along: bool = False
+    bwlimit: float = 0.0
+    placement: Placement = field(default_factory=Placement)
+    following: frozenset[int] = frozenset()
+    eject: bool = False
+
+    @property
+    def local_disks(self) -> tuple[LocalDisk, ...]:
+        """Return the volumes, media and paths of a VM that only its node has."""
+        config, listed = self.config, self.precondition.local_disks
+        if self.discs:
+            # A snapshot keeps its disc.
+            listed = tuple(disk for disk in listed if disk.snapshots or disk.volid not in self.discs.values())
+        if config is None or config.type != "qemu" or not any(disk.shared for disk in config.disks):
+            return listed
+        return (*listed, *local_disks(self.state, config, flagged=True))
+
+    @property
+    def live(self) -> bool:
+        return self.mode is Mode.ONLINE
+
+    @property
+    def restarts_vm(self) -> bool:
+        """Whether a VM is shut down, moved and started."""
+        return self.mode is Mode.RESTART and self.guest.type == "qemu"
+
+    @property
+    def needs_qemu(self) -> bool:
+        """Whether the target has to start a VM, for a live move or after a restart."""
+        return self.live or self.restarts_vm
+
+    @property
+    def managed(self) -> bool:
+        """Whether the move goes through the HA manager, which ignores most options of a move."""
+        return self.ha is not None
+
+    @cached_property
+    def config(self) -> GuestConfig | None:
+        """The configuration with which the guest arrives; None if it was not read."""
+        config = self.state.config(self.guest.vmid)
+        if config is None:
+            return None
+        if self.restarts_vm and (pending := config.next_start) is not None:
+            config = replace(config, cpu=pending.cpu, machine=pending.machine, nics=pending.nics)
+        return without_discs(config, self.discs)
+
+    @cached_property
+    def discs(self) -> Mapping[str, str]:
+        """The discs that are taken out before the move, by drive."""
+        config = self.state.config(self.guest.vmid) if self.eject else None
+        return discs_to_eject(self.state, config, self.target.name) if config is not None else {}
+
+    @property
+    def changed_storages(self) -> dict[str, str]:
+        """The new storage of the volumes that get another one, by their present storage."""
+        sources = ((volume.disk.storage or "", volume.to) for volume in self.volumes)
+        return {source: to for source, to in sources if source != to}
+
+    @property
+    def changes(self) -> GuestChanges:
+        """What the move changes about the guest, and its return has to undo."""
+        return changes_by_move(self.state, self.guest, self.discs, self.changed_storages, self.mode)
+
+    @cached_property
+    def volumes(self) -> tuple[VolumeTransfer, ...]:
+        """The guest's volumes and how each gets to the target; empty if its configuration was not read."""
+        config = self.config
+        mapping = {} if self.managed else self.storage_map
+        return volume_transfers(self.state, config, self.target.name, mapping) if config is not None else ()
+
+    @cached_property
+    def needed_storage_map(self) -> dict[str, str]:
+        """The entries of the storage map that concern one of the guest's volumes; all, if those are unknown.
+
+        Only these may be sent: Proxmox VE demands each storage of a map on the target, whether it is used or not.
+        """
+        if self.config is None:
+            return dict(self.storage_map)
+        if self.managed:
+            return {}
+        needed = {}
+        for volume in self.volumes:
+            source = volume.disk.storage or ""
+            if source not in self.storage_map:
+                source = ""
+            is_local = volume.copied or volume.storage is None
+            if source in self.storage_map and is_local and not volume.replicated:
+                needed[source] = self.storage_map[source]
+        return needed
+
+    @cached_property
+    def load_of_target(self) -> Load:
+        """The load of the target after the moves that come before this one."""
+        state = self.state
+        load = state.loads.get(self.target.name) or Load()
+        if self.arriving:
+            arriving = Load.total(map(state.load_of, self.arriving))
+            # Count the maximum of what arrives: ballooning takes no memory from a guest while it is being moved.
+            load += Load(arriving.memory, least=arriving.memory, used=arriving.memory, cpus=arriving.cpus)
+        if self.leaving:
+            load -= Load.total(map(state.load_of, self.leaving))
+        return load
