@@ -181,6 +181,10 @@ class Cluster:
         """Write what :meth:`read_logical_volume` reads. A container must be stopped."""
         self.run(node, "sh", "-c", _WRITE_VOLUME, "sh", path, data=data)
 
+    def read_image(self, node: str, path: str) -> bytes:
+        """Return the first block that a VM sees of a qcow2 file. Only the ``qemu-img`` of Proxmox VE prints it."""
+        return self.run(node, "qemu-img", "dd", "-U", "-f", "qcow2", "-O", "raw", "bs=4096", "count=1", f"if={path}")
+
     def build_template(self, node: str, path: str) -> None:
         self.run(node, "sh", "-c", linux.BUILD_TEMPLATE, "sh", path)
 

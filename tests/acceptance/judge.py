@@ -60,8 +60,12 @@ def block_with(mark: str) -> bytes:
 def disks_of(config: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
     """Return the key and volume ID of each disk."""
     for key, value in config.items():
-        if _DISK.fullmatch(key):
+        if _DISK.fullmatch(key) and not _is_disc(value):
             yield key, value.partition(",")[0]
+
+
+def _is_disc(drive: str) -> bool:
+    return "media=cdrom" in drive and "cloudinit" not in drive
 
 
 def holds_a_mark(key: str, volid: str) -> bool:
@@ -117,6 +121,9 @@ class Judge:
             options = config[key].split(",")[1:]
             # A move rounds the size up, and may name the format.
             settings[key] = sorted(item for item in options if not item.startswith(("size=", "format=")))
+        for key in filter(lambda key: _is_disc(str(config[key])), config):
+            # Proxmox VE notes the size of a disc when it is inserted.
+            settings[key] = config[key].partition(",size=")[0]
         targets = {job["target"] for job in jobs if job["guest"] == vmid and not job.get("disable")}
         status = self.cluster.get(f"{place}/status/current")["status"]
         return Guest(
@@ -171,6 +178,8 @@ class Judge:
         try:
             if is_on_lvm(path):
                 return self.cluster.read_logical_volume(host, path)
+            if path.endswith(".qcow2"):
+                return self.cluster.read_image(host, path)
             with self._mounted(host, path):
                 return self.cluster.run(host, "dd", f"if={path}", *options, "status=none", *direct)
         except ClusterError as error:

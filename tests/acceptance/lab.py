@@ -54,6 +54,9 @@ class LabCluster(Cluster):
     def write_logical_volume(self, node: str, path: str, data: bytes) -> None:
         self.run(node, "dd", f"of={path.removesuffix('/mark')}", data=data)
 
+    def read_image(self, node: str, path: str) -> bytes:
+        return self.run(node, "dd", f"if={path}")
+
     def build_template(self, node: str, path: str) -> None:
         self.run(node, "dd", f"of={path}", data=b"template")
 

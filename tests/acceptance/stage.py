@@ -147,7 +147,7 @@ class Stage:
 
     def add_files(self) -> None:
         """Add a storage with a container template on the first node."""
-        options = {"type": "dir", "path": FILES_PATH, "content": "vztmpl,import", "nodes": self.nodes[0]}
+        options = {"type": "dir", "path": FILES_PATH, "content": "vztmpl,import,iso", "nodes": self.nodes[0]}
         self.cluster.change("POST", "/storage", storage=FILES, **options)
         # Proxmox VE creates the folders when it activates the storage.
         self.cluster.get(f"/nodes/{self.nodes[0]}/storage/{FILES}/content")

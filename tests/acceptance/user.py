@@ -56,9 +56,13 @@ class User:
         """Give the token these features and no others."""
         if set(features) != self._features:
             self._features = set()
-            command = f"api_access {ACCESS} -e features={','.join(sorted(features))} -e exclusive=true"
+            command = f"api_access {ACCESS} -e features={','.join(sorted(set(features)))} -e exclusive=true"
             self._judge_exit(command, self._start(command, self.cluster.connection, quick=True), fails=False)
             self._features = set(features)
+
+    def extend(self, *features: str) -> None:
+        """Add features to the token, as the command in a refusal does."""
+        self.grant(*self._features, *features)
 
     def grant_for(self, playbook: str, *uses: str) -> None:
         """Give the token what the page of a playbook names for these uses, and no more."""

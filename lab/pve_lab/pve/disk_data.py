@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from pve_lab.pve.cluster import Cluster
     from pve_lab.pve.node import Node
 
-_FOLDERS = {"images/": "", "template/cache/": "vztmpl/", "import/": "import/"}
+_FOLDERS = {"images/": "", "template/cache/": "vztmpl/", "template/iso/": "iso/", "import/": "import/"}
 """How the name of a volume starts, by its folder in a storage (pve-storage Plugin.pm:get_subdir)."""
 _BLOCK = 4096
 
@@ -25,14 +25,14 @@ def read_disk(cluster: Cluster, node: Node, path: str) -> str:
 
 
 def write_disk(cluster: Cluster, node: Node, path: str, data: str) -> None:
-    """Replace the content of a volume. A template or an image to import is created.
+    """Replace the content of a volume. A template, a disc or an image to import is created.
 
     :raises Exit: the path leads to no volume.
     """
     volid = _file_of_storage(cluster, path)
     storage, _colon, name = volid.partition(":")
     content = name.partition("/")[0]
-    if content in {"vztmpl", "import"} and cluster.storages.find(volid, node.name) is None:
+    if content in {"vztmpl", "iso", "import"} and cluster.storages.find(volid, node.name) is None:
         form = "tgz" if content == "vztmpl" else name.rpartition(".")[2]
         cluster.storages.alloc(storage, node.name, Volume(name, content, form, 2**20, _BLOCK))
     volume = _open(cluster, node, path)
