@@ -61,7 +61,7 @@ def test_an_upgrade_is_refused_unless_that_is_accepted_or_the_users_are_off(how)
 
 
 @pytest.mark.parametrize("pinned", ["stop", "auto"])
-@pytest.mark.parametrize("how", SERVERS.keys() - {"node"})
+@pytest.mark.parametrize("how", sorted(SERVERS.keys() - {"node"}))
 def test_a_drain_does_not_shut_the_server_down(how, pinned):
     lab = served(how)
     result = run(lab, "drain", node="pve1", pinned=pinned)
