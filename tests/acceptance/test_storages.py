@@ -59,7 +59,7 @@ def test_move_disk_changes_the_storage_id(stage, user, judge, kind):
 
 
 @pytest.mark.covers("apply")
-def test_apply_renames_a_storage_with_all_kinds_of_guests(cluster, stage, user, judge):
+def test_apply_renames_a_storage_with_all_kinds_of_guests(zfs, cluster, stage, user, judge):
     stage.add_storage(OLD, "old")
     stage.start(create_web(stage, VM, "db", OLD), stage.create_container(CONTAINER, "wiki", OLD))
     create_uefi(stage, UEFI, "with-snapshot", OLD)
@@ -74,7 +74,7 @@ def test_apply_renames_a_storage_with_all_kinds_of_guests(cluster, stage, user, 
 
 
 @pytest.mark.covers("apply")
-def test_apply_takes_no_storage_from_the_users_of_a_pool(cluster, stage, user, judge):
+def test_apply_takes_no_storage_from_the_users_of_a_pool(zfs, cluster, stage, user, judge):
     """It may refuse before any change, or put the new storage into the pool."""
     stage.add_storage(OLD, "old")
     cluster.change("PUT", "/pools", poolid=NAME, storage=OLD)
