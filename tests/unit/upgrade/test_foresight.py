@@ -3,6 +3,7 @@
 """What one round of an upgrade leaves to the next: ways out for guests, and figures that are not worked out again."""
 
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 
@@ -33,7 +34,8 @@ def test_a_guest_keeps_off_the_only_target_of_one_that_must_stay_apart():
 def test_a_projected_state_has_the_figures_of_a_new_one(storage_map):
     template = {"node": "pve1", "disk": "nas:1G", "template": True}
     state = cluster(3, [REPLICATED, template, {"node": "pve1", "clone_of": 101}])
-    after = after_upgrade(after_moves(state, {100: "pve3", 102: "pve2"}, storage_map), "pve1", "9.2.12")
+    planned = [SimpleNamespace(guest=100, discs={}, storage_map=storage_map)]
+    after = after_upgrade(after_moves(state, {100: "pve3", 102: "pve2"}, planned), "pve1", "9.2.12")
     new = replace(after)
     assert after.loads == new.loads != state.loads
     assert after.local_sizes == new.local_sizes
