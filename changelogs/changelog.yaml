@@ -807,6 +807,12 @@ releases:
     release_date: '2026-12-29'
   1.3.0:
     changes:
+      breaking_changes:
+      - Tasks in a play for nodes work on the controller, so a file that such a task
+        names, such as ``journal`` or ``secret_file``, is on the controller. Set
+        ``pve_run_on_host`` to keep it on the node.
+      - api_access playbook - only adds features. Give ``revoke=true`` to take away those
+        that a run no longer names.
       bugfixes:
       - A changed storage ID, and snapshots that replication brings from the original,
         raise no alarm about a replica.
