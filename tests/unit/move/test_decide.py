@@ -429,6 +429,7 @@ def test_a_lock_that_has_just_gone_is_none() -> None:
 
 def test_a_stuck_lock_is_told_from_a_running_move() -> None:
     session = cluster(guest(lock="migrate"), **{"/nodes/pve1/tasks": [], "/cluster/tasks": []})
+    session.answers["/access/permissions"] = {}
     with pytest.raises(Locked, match="no running migration task"):
         decide_move(session, ask("pve2"))
 
