@@ -283,6 +283,22 @@ def test_migrate_only_offers_options_that_work(vm, offered):
     assert hardware(lab)[101][:2] == ("pve2" if offered else "pve1", True)
 
 
+@pytest.mark.parametrize(("silent", "moves"), [(2, True), (1000, False)])
+def test_a_vm_that_is_slow_to_report_its_reads_is_asked_again(silent, moves):
+    lab = start({101: WITH_DISC})
+    answers = itertools.count()
+    request = lab.request
+
+    def without_counters(method, path, *more, **options):
+        answer = request(method, path, *more, **options)
+        if path.endswith("/status/current") and next(answers) < silent:
+            answer.data.pop("blockstat", None)
+        return answer
+
+    lab.request = without_counters
+    assert bool(succeeds(lab, "drain", **AUTO, check=True)["plan"]["moves"]) == moves
+
+
 @pytest.mark.parametrize(("failures", "node"), [(ATTEMPTS - 1, "pve2"), (ATTEMPTS, "pve1")])
 def test_a_move_that_finds_its_lock_taken_is_tried_a_few_times(failures, node):
     lab = start({101: {"disk": "nas:1G"}})

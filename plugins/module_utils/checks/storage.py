@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+from ..model.moves.discs import inserted_images, why_disc_stays
 from ..model.moves.move import Mode, MoveFacts
 from ..model.moves.volume_transfer import VolumeTransfer
 from ..model.storage.disk import DiskKind
@@ -128,12 +129,20 @@ def _not_on_target_finding(move: MoveFacts, name: str, why: str, keys: Sequence[
     else:
         remedy = f"add {move.target.name} to the storage's nodes, or {alternative}"
     return NOT_ON_TARGET.found(
-        f"storage {name} is {why} {move.target.name}",
+        f"storage {name} is {why} {move.target.name}{_why_discs_stay(move, keys)}",
         remedy,
         node=move.target.name,
         storage=name,
         **evidence,
     )
+
+
+def _why_discs_stay(move: MoveFacts, keys: Sequence[str]) -> str:
+    """Return a clause on why the disc in one of the drives stays in although it may go; empty if none does."""
+    if not move.eject or move.config is None:
+        return ""
+    reasons = (why_disc_stays(move.config, disc.key) for disc in inserted_images(move.config) if disc.key in keys)
+    return next((f", and its disc stays in: {why}" for why in reasons if why), "")
 
 
 def _has_storage_of_type(move: MoveFacts, kind: str) -> bool:

@@ -14,8 +14,9 @@ from ...api.session import Session
 from ...common.ignoring import ignoring
 from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import GuestConfig, parse_guest_config
-from ...model.moves.discs import EMPTY, drives_in_use, why_disc_stays
+from ...model.moves.discs import EMPTY, why_disc_stays
 from ...model.storage.disk import DiskKind
+from ..snapshot.discs import read_drives_in_use
 
 
 def take_out(session: Session, guest: Guest, discs: Mapping[str, str]) -> None:
@@ -28,7 +29,7 @@ def take_out(session: Session, guest: Guest, discs: Mapping[str, str]) -> None:
         return
     values, config = _read_config(session, guest)
     inserted = [disk.key for disk in config.disks if discs.get(disk.key) == disk.volid]
-    config = replace(config, discs_in_use=drives_in_use(config, read.current_status(session, guest)))
+    config = replace(config, discs_in_use=read_drives_in_use(session, guest, config))
     for drive in inserted:
         if why := why_disc_stays(config, drive):
             raise Locked(f"{discs[drive]} stays in {drive} of {guest.label}: {why}. Run this again when it is done.")

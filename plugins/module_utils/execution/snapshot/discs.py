@@ -10,12 +10,24 @@ from functools import partial
 
 from ...api import read
 from ...api.errors import ApiError
+from ...api.session import Session
 from ...common.ignoring import ignoring
 from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import GuestConfig
 from ...model.moves.discs import drives_in_use, inserted_images, may_hold_vm
 from ...model.storage.storages import Storage
 from .reader import Reader
+
+ATTEMPTS = 4
+
+
+def read_drives_in_use(session: Session, guest: Guest, config: GuestConfig) -> tuple[str, ...]:
+    """Return the drives that a VM uses. Proxmox VE leaves the counters out if QEMU is slow, so it is asked again."""
+    for _attempt in range(ATTEMPTS):
+        status = read.current_status(session, guest)
+        if status.get("status") != "running" or "blockstat" in status:
+            break
+    return drives_in_use(config, status)
 
 
 class DiscReading:
@@ -41,4 +53,4 @@ class DiscReading:
 
     def _read(self, guest: Guest, config: GuestConfig) -> None:
         with ignoring(ApiError):
-            self._in_use[guest.vmid] = drives_in_use(config, read.current_status(self._reader.session(), guest))
+            self._in_use[guest.vmid] = read_drives_in_use(self._reader.session(), guest, config)

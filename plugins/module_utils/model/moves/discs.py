@@ -52,7 +52,7 @@ def why_disc_stays(config: GuestConfig, drive: str) -> str:
     if drive in config.boot_order and not _boot_disks_before(config, drive):
         return f"the VM may be running from it, because it boots from {drive} first"
     if drive in config.discs_in_use:
-        return "the VM is reading it, or has booted from it"
+        return "the VM is reading it, has booted from it, or does not tell"
     if any(disk.key == drive for disk in config.pending_disks):
         return f"{drive} has a pending change"
     return ""
