@@ -85,6 +85,11 @@ def read_rights(session: Session) -> Rights:
     return Rights(session.get("/access/permissions") or {})
 
 
+def recent_rights(session: Session) -> Rights:
+    """Return the user's privileges, as they were read at most a minute ago."""
+    return Rights(session.get("/access/permissions", fresh=60.0) or {})
+
+
 def hidden_guests_path(session: Session) -> str | None:
     """Return a guest or pool that ``NoAccess`` hides from this user. None also if the user may not read that entry."""
     paths = {str(row["path"]) for row in session.get("/access/acl") or () if row.get("roleid") == "NoAccess"}

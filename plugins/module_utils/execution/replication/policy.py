@@ -32,7 +32,7 @@ from ...work.report import SILENT, Report
 from ..changes import refuse_blocking
 from ..datacenter.newest_node import newest_first
 from ..locate import find_node, read_resources
-from ..rights import Rights, read_rights, require_privileges
+from ..rights import Rights, recent_rights, require_privileges
 from ..snapshot.reader import Reader
 from .policy_repairs import PolicyRepairs
 from .policy_request import PolicyRequest
@@ -82,7 +82,7 @@ def run(session: Session, request: PolicyRequest, check: bool = False, report: R
 
     :raises MobilityError: jobs could not be written; if it is only some of them, the details are the whole result.
     """
-    rights = read_rights(session)
+    rights = recent_rights(session)
     require_privileges(rights, HA_USES[request.ha], "to restrict HA to nodes with a copy (not with ha: ignore)")
     first = plan_jobs(session, request)
     if any(item.changes for item in first.plans):

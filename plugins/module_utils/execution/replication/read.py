@@ -127,7 +127,7 @@ def read_disks(session: Session, resources: Resources, plans: list[GuestPlan], *
     nodes = frozenset(name for item in plans for name in (item.guest.node, *item.targets))
     guests = Selector(vmids=frozenset(item.guest.vmid for item in plans))
     state = collect_snapshot(
-        session, SnapshotParts(PARTS | frozenset(more), guests, nodes=nodes, space=True), resources
+        session, SnapshotParts(PARTS | frozenset(more), guests, nodes=nodes, space=True, thin_metadata=False), resources
     )
     encrypted = [item for item in plans if item.created and has_encrypted_disks(state, item.guest)]
     if not encrypted:

@@ -26,7 +26,7 @@ from ...model.storage.storage_types import ZFS
 from ...model.verdicts.replica import judge_replica, replicated_disks
 from ...model.zfs.datasets import NodeDatasets, list_datasets_command, parse_datasets
 from ..node.host import Host
-from ..rights import Rights, read_rights
+from ..rights import Rights, read_rights, recent_rights
 from .reader import Reader
 
 FAILED_LOGINS = 2
@@ -52,7 +52,7 @@ def with_replica_evidence(
     datasets |= _read_all_datasets(session, state, again)
     others = [job for job in jobs if job.target not in datasets]
     with Reader(session) as reader:
-        volumes = read_target_volumes(reader, state, others, read_rights(session)) if others else {}
+        volumes = read_target_volumes(reader, state, others, recent_rights(session)) if others else {}
         logs = read_logs(reader, [job for job in others if state.config(job.guest) is not None])
         causes = read_causes(reader, jobs)
         targets = {job.target for job in others if job.last_sync}
@@ -116,11 +116,12 @@ def read_target_volumes(
     Storages are left out on which the API would hide the disks of these guests.
     """
     every_storage = [storage.id for storage in state.storages if storage.type == ZFS]
+    scheduled = {(job.id, job.target) for job in state.replication_jobs if not job.disabled and not job.fail_count}
     wanted = []
     for job in jobs:
         used = [disk.storage or "" for disk in replicated_disks(state, job.guest)]
-        if not job.last_sync:
-            # Its first run also deletes on the storages that an earlier job with its ID has used.
+        if not job.last_sync and (job.id, job.target) not in scheduled:
+            # A first run that we cause also deletes on the storages that an earlier job with its ID has used.
             used = []
         wanted += [((job.target, storage), job.guest) for storage in used or every_storage]
     found: dict[tuple[str, str], frozenset[str]] = {}
