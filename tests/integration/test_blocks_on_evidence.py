@@ -183,7 +183,7 @@ def smaller(size: str) -> dict[str, Any]:
 
 def thin_disk() -> Lab:
     disk = {"storage": "tank", "size": "200G", "used": "1G"}
-    return start({"disk": disk, "running": False}, storages={"tank": ZFS | {"sparse": True} | smaller("100G")})
+    return start({"disk": disk}, storages={"tank": ZFS | {"sparse": True} | smaller("100G")})
 
 
 def with_device() -> Lab:

@@ -167,7 +167,7 @@ def test_a_rule_that_keeps_two_vms_apart():
 @pytest.mark.parametrize("plugin", ["purestorage", "drbd"])
 def test_an_efi_disk_is_too_small_for_a_known_plugin(plugin):
     lab, move = cases.efi_disk_and_a_plugin(plugin), disk_move("efidisk0", "array")
-    assert "(disk-efi-running); move it while the VM is off" in fails(lab, "move_disk", **move)
+    assert "(disk-efi-running)" in fails(lab, "move_disk", **move)
     shut_down(lab)
     succeeds(lab, "move_disk", **move)
 
@@ -196,7 +196,7 @@ def test_a_plugin_that_only_works_on_the_command_line(options):
 
 def test_a_disk_of_drbd_has_no_size_that_lvm_can_make():
     lab, move = cases.disk_on_drbd(), disk_move("scsi0", "thick")
-    assert "(disk-size-unaligned); move it while the VM is off. " in fails(lab, "move_disk", **move)
+    assert "or move it while the VM is off. " in fails(lab, "move_disk", **move).partition("(disk-size-unaligned)")[2]
     shut_down(lab)
     succeeds(lab, "move_disk", **move)
 

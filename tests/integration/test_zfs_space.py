@@ -45,8 +45,9 @@ def test_small_blocks_fit_on_a_mirror_but_not_on_a_raidz(module):
 
 def test_a_drain_sets_more_aside_on_a_raidz():
     options = {"node": "pve1", "policy": {"to": ["pve2"]}}
-    assert not call(lab({"size": "30G"}, used="1G", more=[101]), "drain", options, check=True).failed
-    assert call(lab(RAIDZ | {"size": "30G"}, used="1G", more=[101]), "drain", options, check=True).failed
+    for pool, staying in (({}, 0), (RAIDZ, 1)):
+        plan = call(lab(pool | {"size": "30G"}, used="1G", more=[101]), "drain", options, check=True).result["plan"]
+        assert len(plan["stays"]) == staying
 
 
 def test_a_job_whose_data_cannot_fit_is_refused_unless_a_replica_was_kept():

@@ -33,6 +33,7 @@ allow:
   data.running-machine: the QEMU below the recorded API was not Proxmox VE's and did not tell
   data.running-qemu: likewise
   "data.disk[rw]*": likewise
+  data.blockstat: likewise
 ignore-lines:
   "^mirror-scsi0: transferred .*s$": the recorded disks were mirrored within a second
 replay:

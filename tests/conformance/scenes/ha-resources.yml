@@ -51,7 +51,8 @@ replay:
   - advance: 40
   - ha-status-started
   - ha-cluster-resources
-  - {name: ha-qemu-status, allow: {data.running-*: the recorded QEMU did not tell, "data.disk[rw]*": likewise}}
+  - name: ha-qemu-status
+    allow: {data.running-*: the recorded QEMU did not tell, "data.disk[rw]*": likewise, data.blockstat: likewise}
   - ha-migrate-precondition
   - ha-managed-migrate
   - ha-status-after-migrate-request

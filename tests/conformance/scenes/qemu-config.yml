@@ -51,6 +51,8 @@ allow:
   data.running-machine: the QEMU below the recorded API was not Proxmox VE's and did not tell
   data.running-qemu: likewise
   "data.disk[rw]*": likewise
+  data.blockstat: likewise
+  data[].blockstat: likewise
   data[].running-machine: likewise
   data[].running-qemu: likewise
 replay:
