@@ -117,7 +117,7 @@ def test_a_refusal_is_one_message_also_in_a_playbook_that_imports_ours(tmp_path)
     with running_lab(locked) as lab, webhook() as (url, got):
         outcome = play(tmp_path / "site.yml", lab, "-e", "node=pve1", variables={"pve_notify_url": url})
     assert "FAILED! => 100 web cannot leave pve1" in outcome.text
-    assert got[0]["text"].startswith("Cluster office: 100 web cannot leave pve1")
+    assert got[0]["text"].startswith("Failed: Cluster office: 100 web cannot leave pve1")
 
 
 def test_a_planned_upgrade_leaves_no_old_packages_that_would_make_a_return_look_backwards():

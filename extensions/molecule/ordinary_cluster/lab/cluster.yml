@@ -32,8 +32,12 @@ storages:
 
 guest_defaults: {onboot: 1}
 guests:
-  100: {node: pve1, name: dc01, ostype: win11, machine: pc-q35-10.1, bios: ovmf, memory: 6G, agent: 1, efidisk: local-lvm, tpm: local-lvm, disk: "local-lvm:80G", iso: "local:iso/virtio-win.iso", tags: [windows]}
-  101: {node: pve2, name: dc02, ostype: win11, machine: pc-q35-10.1, bios: ovmf, memory: 6G, agent: 1, efidisk: local-lvm, tpm: local-lvm, disk: "local-lvm:80G", tags: [windows]}
+  100:
+    {node: pve1, name: dc01, ostype: win11, machine: pc-q35-10.1, bios: ovmf, memory: 6G, agent: 1, efidisk: local-lvm,
+     tpm: local-lvm, disk: "local-lvm:80G", iso: "local:iso/virtio-win.iso", tags: [windows]}
+  101:
+    {node: pve2, name: dc02, ostype: win11, machine: pc-q35-10.1, bios: ovmf, memory: 6G, agent: 1, efidisk: local-lvm,
+     tpm: local-lvm, disk: "local-lvm:80G", tags: [windows]}
   102:
     {node: pve1, name: erp, ostype: win11, machine: pc-q35-10.1, bios: ovmf, memory: 16G, agent: 1, efidisk: tank, tpm: tank,
      disks: {scsi0: "tank:100G", scsi1: "tank:200G"}, tags: [windows]}

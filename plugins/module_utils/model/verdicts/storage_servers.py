@@ -20,7 +20,7 @@ _WITH_PORT = re.compile(r"\[(.+)\](?::\d+)?|([^:]+):\d+")
 
 
 @dataclass(frozen=True, slots=True)
-class StorageUsers:
+class ServedGuests:
     """The running guests with disks on some storages.
 
     :ivar complete: whether the configurations of all running guests were read. Otherwise there may be more.
@@ -67,10 +67,10 @@ def storages_with_disks(state: ClusterState, guest: Guest) -> frozenset[str]:
     )
 
 
-def users_of(state: ClusterState, storages: Collection[str], without: Collection[int] = ()) -> StorageUsers:
+def users_of(state: ClusterState, storages: Collection[str], without: Collection[int] = ()) -> ServedGuests:
     """Return the running guests with disks on the storages, except the given VMIDs."""
     running = [guest for guest in state.guests if guest.running and guest.vmid not in without]
-    return StorageUsers(
+    return ServedGuests(
         tuple(guest for guest in running if not storages_with_disks(state, guest).isdisjoint(storages)),
         complete=state.all_guests and all(state.config(guest.vmid) for guest in running),
     )
