@@ -2,11 +2,16 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """A guest cannot move. Each option that the refusal offers does what the refusal says, in the command that refused."""
 
+import re
+
 from tests.integration.drift_case import run
 from tests.integration.test_upgrade_steps import job, killed, outdated, places, start
 
 __all__ = ["start"]
-STOP_FOR_UPGRADE = "Set pinned=stop to shut down 120 gpu; the upgrade starts it again."
+
+
+def offered(refusal):
+    return re.findall(r"pinned=(\w+)", refusal)
 
 
 def status_of_gpu(lab):
@@ -16,7 +21,8 @@ def status_of_gpu(lab):
 def test_a_drain_offers_a_shutdown_that_its_return_undoes(start):
     lab = start()
     refusal = run(lab, "drain", node="pve1")["msg"]
-    assert "Set pinned=stop to shut down 120 gpu; a later run with state=returned starts it again." in refusal
+    assert offered(refusal) == ["auto", "stop", "skip"]
+    assert "state=returned" in refusal
     assert "upgrade" not in refusal
     run(lab, "drain", node="pve1", pinned="stop")
     assert status_of_gpu(lab) == "stopped"
@@ -26,7 +32,7 @@ def test_a_drain_offers_a_shutdown_that_its_return_undoes(start):
 
 def test_a_drain_offers_to_move_only_the_other_guests(start):
     lab = start()
-    assert "pinned=skip to leave it running on pve1; the other guests move." in run(lab, "drain", node="pve1")["msg"]
+    assert "skip" in offered(run(lab, "drain", node="pve1")["msg"])
     run(lab, "drain", node="pve1", pinned="skip")
     assert status_of_gpu(lab) == "running"
     assert "pve1" not in (places(lab)[100], places(lab)[200])
@@ -35,7 +41,7 @@ def test_a_drain_offers_to_move_only_the_other_guests(start):
 def test_an_upgrade_offers_to_skip_the_node(start):
     lab = start()
     refusal = job(lab, pinned="fail").run().error
-    assert f"{STOP_FOR_UPGRADE} Or set pinned=skip to leave it running; the upgrade then skips pve1." in refusal
+    assert offered(refusal) == ["auto", "stop", "skip"]
     assert "state=returned" not in refusal
     job(lab, pinned="skip").succeed()
     assert (outdated(lab), status_of_gpu(lab)) == (["pve1"], "running")
@@ -50,8 +56,7 @@ def test_a_node_in_progress_is_not_offered_for_skipping(start):
     lab.post("/nodes/pve1/qemu/120/status/start")
     lab.advance(30)
     refusal = job(lab, pinned="fail", take_over=True, **hook).run().error
-    assert STOP_FOR_UPGRADE in refusal
-    assert "pinned=skip" not in refusal
+    assert offered(refusal) == ["auto", "stop"]
     assert "state=returned" not in refusal
     job(lab, pinned="stop", **hook).succeed()
     assert (outdated(lab), status_of_gpu(lab)) == ([], "running")

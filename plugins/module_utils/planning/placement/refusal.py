@@ -53,9 +53,10 @@ def _suggest_pinned_option(plan: Plan, held: list[Stay], in_upgrade: bool) -> st
     auto = f"Set pinned=auto to move {guests} in any way that is safe; what still cannot move is shut down"
     stop = f"Or set pinned=stop to shut {them} down"
     skip = f"pinned=skip to leave {them} running"
+    offer = f"{auto} while its node restarts. {stop} for all of its upgrade. The upgrade starts {them} again."
     if in_upgrade:
         # It is too late to skip this node.
-        return f"{auto} while its node restarts. {stop} for all of its upgrade."
+        return offer
     if plan.kind == "upgrade":
-        return f"{auto} while its node restarts. {stop} for all of its upgrade, or {skip} and skip {nodes}."
+        return f"{offer} Or set {skip}, and skip {nodes}."
     return f"{auto}. {stop}, or {skip} on {nodes}. A later run with state=returned undoes all that."
