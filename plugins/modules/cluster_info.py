@@ -19,7 +19,8 @@ description:
     node, 1 for each node with running VMs and 1 for each guest, and a few more where versions of QEMU differ, guests
     are moving, or local storages hold cloud-init drives, snippets, unused disks, or disks of stopped or HA guests, or
     VMs have shared ISO images. A guest with snapshots costs 1 more, and 1 for each snapshot. So does a local disk that
-    might not fit on another storage, and a running container if at most 200 guests are read.
+    might not fit on another storage, a running VM with a local disc, a node with ZFS or LVM-thin, and a running
+    container if at most 200 guests are read.
   - RV(strays) cost 1 request, 1 for each shared storage of disks, and 1 for each local one on each node.
   - V(history) costs 2 more requests for each node, and at least one for each log.
   - With a password instead of a token, each of up to 8 parallel connections requests a ticket first.

@@ -132,7 +132,9 @@ def test_everything_in_as_many_requests_as_the_documentation_says(lab: Lab) -> N
     # The running container is also asked for pending changes.
     # The search for leftovers reads the privileges, and five lists of volumes.
     # Each node with a ZFS storage is asked for the health of its pools.
-    assert cost.requests == 1 + 6 + 3 + expected(online=3, guests=5, replicating=1, releases=2, with_vms=2, listed=1)
+    # The running VM with a local disc is asked whether it reads that.
+    besides = 1 + 6 + 3 + 1
+    assert cost.requests == besides + expected(online=3, guests=5, replicating=1, releases=2, with_vms=2, listed=1)
     assert {(item.part, item.node) for item in state.unknown} == {
         (part, "pve4") for part in ("node_facts", "guest_configs", "storages", "running", "replication")
     }
@@ -188,7 +190,7 @@ def test_an_auditor_sees_the_same(lab: Lab) -> None:
     assert {item.name for item in seen.nodes} == {item.name for item in full.nodes}
     moving = dict.fromkeys(("collected_at", "nodes", "guests", "node_facts", "ha", "replication_jobs"), None)
     assert seen.unsearched == ("ceph", "only1", "tank")
-    assert replace(seen, unsearched=(), **moving) == replace(full, **moving)
+    assert replace(seen, unsearched=(), volumes_hidden=False, **moving) == replace(full, **moving)
     assert seen.guests and len(seen.guest_configs) == len(full.guest_configs)
 
 

@@ -204,7 +204,7 @@ class ImportPlanner:
         able = [node for node in self._free if all(defined[name].on(node) for name in wanted)]
         if not able:
             raise NotFound(f"No node that is online has all of these storages: {', '.join(sorted(wanted))}.")
-        pools = {defined[name].where.partition("/")[0] for name in wanted if defined[name].type == ZFS}
+        pools = {(defined[name].where or "").partition("/")[0] for name in wanted if defined[name].type == ZFS}
 
         def rank(node: str) -> tuple[bool, bool, int]:
             health = recent_health(self.session, node) if pools else {}
