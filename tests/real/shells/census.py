@@ -20,6 +20,7 @@ SOURCE = CHECKOUT / "plugins/module_utils"
 GAP = "…"
 """Stands for what is only known when the command is sent."""
 ADVICE = {
+    "execution/guest/full_pool.py": ("qm resume",),
     "execution/node/health.py": ("corosync-cfgtool -s", "ip link"),
     "execution/node/keys.py": ("zfs get keystatus",),
     "execution/packages/checklist.py": ("apt-get install systemd-boot-efi",),
@@ -42,6 +43,8 @@ ADVICE = {
 _SHELL_SYNTAX = re.compile(r"\S (?:&&|\|\|) \S|2>|\$\(")
 _FORMAT_FIELD = re.compile(r"(?<!\$)\{\w*\}")
 _ENGLISH = re.compile(r"find out|hostname \w|shutdown (?:CT|VM|$)|\S+ (?:is|gives|warns:) |\^|.*\(accepted\)|ceph rep")
+_NO_COMMAND = re.compile(r"ip ip6$|\[\]\[")
+"""The keys of a network device, and a class of characters."""
 
 
 @dataclass(frozen=True, order=True)
@@ -72,7 +75,7 @@ def commands(source=SOURCE) -> list[Command]:
         name = str(path.relative_to(source))
         if not name.startswith(("api/", "checks/", "inputs/")):
             found |= {Command(name, text) for text in _texts(ast.parse(path.read_text(encoding="utf-8")))}
-    return sorted(found)
+    return sorted(item for item in found if not _NO_COMMAND.match(item.text))
 
 
 def _texts(node):
