@@ -354,3 +354,19 @@ def test_an_interrupted_migrate_is_named_and_finished(request_end, pause):
     assert succeeds(lab, "migrate", **move)["status"] == "running"
     assert hardware(lab)[103][:2] == ("pve2", True)
     assert not succeeds(lab, "status_info")["left_behind"]
+
+
+@pytest.mark.parametrize("before", ["running", "pending", "stopped"])
+def test_a_changed_disc_does_not_become_bootable(before):
+    lab = start({101: WITH_DISC | {"running": before != "stopped", "config": {"boot": "order=scsi0"}}})
+    if before == "pending":
+        lab.put("/nodes/pve1/qemu/101/config", {"boot": "order=net0;scsi0"})
+
+    def boot(node):
+        return next(row for row in lab.get(f"/nodes/{node}/qemu/101/pending") if row["key"] == "boot")
+
+    expected = boot("pve1")
+    features = ["migrate", "eject"] if before == "running" else ["everyday"]
+    succeeds(lab, "migrate", guest=101, target="pve2", eject=True, features=features)
+    assert hardware(lab)[101][2] == "none"
+    assert boot("pve2") == expected

@@ -190,7 +190,19 @@ def _apply(
                 del config.current[key]
         else:
             config.current[key] = value
+    if type == "qemu" and "boot" not in change.values:
+        _join_boot_order(config, change.values, running)
     _drop_used(config, type)
+
+
+def _join_boot_order(config: GuestConfig, values: dict[str, str], running: bool) -> None:
+    """A CD drive that is set becomes bootable, even if only its disc changes (API2/Qemu.pm:update_vm_api)."""
+    boot = config.current.get("boot", "")
+    order = boot.removeprefix("order=").split(";")
+    discs = (key for key, value in values.items() if "media=cdrom" in value and "cloudinit" not in value)
+    new = [key for key in discs if VM_DISK.match(key) and key not in order]
+    if new and boot.startswith("order="):
+        (config.pending if running else config.current)["boot"] = ";".join([boot, *new])
 
 
 def _remove(

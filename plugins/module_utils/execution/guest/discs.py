@@ -4,12 +4,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+import shlex
+from collections.abc import Collection, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import replace
 from typing import Any
 
 from ...api import read
-from ...api.errors import Locked, MaybeSent, TaskFailed
+from ...api.errors import Locked, MaybeSent, PermissionDenied, TaskFailed
 from ...api.session import Session
 from ...common.ignoring import ignoring
 from ...model.cluster.resources import Guest
@@ -74,13 +76,41 @@ def _change_discs(session: Session, guest: Guest, values: Mapping[str, Any], wan
         return
     lines = {drive: _drive_with(volid, str(values[drive])) for drive, volid in wanted.items()}
     # The configuration shows whether the request has arrived.
-    with ignoring(MaybeSent):
+    with _keeping_boot_order(session, guest, values, wanted), ignoring(MaybeSent):
         session.put(f"{guest.path}/config", {**lines, "digest": values.get("digest")})
     if unchanged := _drives_without(read.config(session, guest), wanted):
         raise TaskFailed(
             f"The disc in {', '.join(unchanged)} of {guest.label} was not changed. Look at its hardware for a pending"
             " change, and run this again."
         )
+
+
+@contextmanager
+def _keeping_boot_order(
+    session: Session, guest: Guest, values: Mapping[str, Any], drives: Collection[str]
+) -> Iterator[None]:
+    """Take drives out of the boot order again. Proxmox VE appends each CD drive to it whose disc is changed.
+
+    :param values: the configuration without pending changes, before the discs are changed.
+    :raises TaskFailed: the token may not do that. It needs no privilege for a running VM without a pending order.
+    """
+    path, boot = f"{guest.path}/config", str(values.get("boot", ""))
+    order = parse_guest_config(guest.vmid, guest.type, guest.node, values).boot_order
+    if "order=" not in boot or set(drives) <= set(order):
+        yield
+        return
+    wanted = session.get(path).get("boot", boot)
+    yield
+    if wanted == boot and session.get(path, {"current": True}).get("boot") == boot:
+        session.put(path, {"revert": "boot"})
+        return
+    try:
+        session.put(path, {"boot": wanted})
+    except PermissionDenied:
+        raise TaskFailed(
+            f"Proxmox VE has added {', '.join(drives)} to the boot order of {guest.label}, and undoing that needs"
+            f" VM.Config.Disk. On {guest.node}, run: qm set {guest.vmid} --boot {shlex.quote(wanted)}"
+        ) from None
 
 
 def _drive_with(volid: str, line: str) -> str:
