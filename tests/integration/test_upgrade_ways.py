@@ -128,6 +128,25 @@ def test_the_hooks_are_told_what_happens_to_each_guest():
     assert told == {101: "live", 102: "live", 103: "restart", 104: "restart", 105: "shutdown"}
 
 
+def test_a_run_that_resumes_while_the_node_goes_down_restarts_it_once():
+    lab = start({101: WITH_DISC, 104: EACH_WAY[104], 105: WITH_DONGLE})
+    before, send = hardware(lab), lab.request
+
+    def dying(method, path, *more, **options):
+        answer = send(method, path, *more, **options)
+        if (method, path) == ("POST", "/nodes/pve1/status"):
+            lab.request = send
+            raise Killed
+        return answer
+
+    lab.request = dying
+    with pytest.raises(Killed):
+        upgrade(lab, nodes=["pve1"])
+    upgrade(lab, nodes=["pve1"], take_over=True)
+    assert hardware(lab) == before
+    assert len(lab.get("/nodes/pve1/tasks", {"source": "all", "typefilter": "stopall"})) == 1
+
+
 @pytest.mark.parametrize("every", [pytest.param(1, marks=pytest.mark.long), 9])
 def test_killed_after_a_write_another_controller_finishes(every):
     for number in itertools.count(every, every):

@@ -135,8 +135,7 @@ def _restart_is_due(run: UpgradeRun, name: str) -> bool:
     This is checked again at the last moment, because another node may have failed since the round was checked.
     """
     node = run.progress.nodes[name]
-    seen = probe_node(run.task, name, but=node.staying)
-    if seen.booted_at is not None and next_step(node, seen) is NodeStep.VERIFY:
+    if _has_restarted(run, name):
         return False
     wait_for_backups(run.task, [name])
     require_dispensable(run.task, run.progress.open, ["quorum", "nodes", "ceph"])
@@ -144,10 +143,19 @@ def _restart_is_due(run: UpgradeRun, name: str) -> bool:
     require_no_guests(run.session, name, but=node.staying)
     if node.staying:
         staying.shut_down(run, name)
+        if _has_restarted(run, name):
+            # An interrupted run had asked for it, and the node was still on its way down.
+            return False
         require_no_guests(run.session, name)
     require_no_guest_processes(run.session, name, run.host)
     run.say(name, f"restarts with kernel {node.kernel}" if node.kernel else "restarts")
     return True
+
+
+def _has_restarted(run: UpgradeRun, name: str) -> bool:
+    node = run.progress.nodes[name]
+    seen = probe_node(run.task, name, but=node.staying)
+    return seen.booted_at is not None and next_step(node, seen) is NodeStep.VERIFY
 
 
 def wait_until_back(run: UpgradeRun, name: str) -> None:
