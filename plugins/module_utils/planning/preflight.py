@@ -172,10 +172,10 @@ def _easiest_first(blocking: Mapping[str, Sequence[Finding]]) -> dict[str, Seque
 def _sort_findings(findings: Iterable[Finding]) -> tuple[Finding, ...]:
     """Sort findings by severity, then by guest.
 
-    Identical sentences about a guest appear once.
+    Identical sentences about a guest appear once, with their highest severity.
     """
     seen: dict[tuple[str, int | None, str], Finding] = {}
-    for item in findings:
+    for item in sorted(findings, key=lambda item: item.severity.rank):
         seen.setdefault((item.id, item.guest, item.message), item)
     return tuple(
         sorted(
