@@ -184,6 +184,7 @@ def _vm(row: Map) -> dict[str, Any]:
     flags = ";".join(cpu.names("flags"))
     clipboard, confidential = row.text("clipboard"), row.text("confidential")
     balloon = row.size("balloon")
+    boot_order = ";".join(row.names("boot_order"))
     found: dict[str, Any] = {
         "name": row.text("name"),
         "balloon": balloon // MIB if balloon else None,
@@ -196,6 +197,7 @@ def _vm(row: Map) -> dict[str, Any]:
         "bios": row.text("bios"),
         "arch": None if row.text("arch") == "x86_64" else row.text("arch"),
         "agent": row.flag("agent"),
+        "boot": f"order={boot_order}" if boot_order else None,
         "args": row.text("args"),
         "vga": f"std,clipboard={clipboard}" if clipboard else None,
         "hugepages": row.text("hugepages"),
@@ -207,8 +209,8 @@ def _vm(row: Map) -> dict[str, Any]:
 
 
 def _boot(kind: str, config: dict[str, Any], size: int) -> dict[str, str]:
-    """The list of guests shows the size of the disk that a VM boots from."""
-    if kind == "lxc":
+    """Older snapshots have no boot order, but the list of guests shows the size of the disk that a VM boots from."""
+    if kind == "lxc" or config.get("boot"):
         return {}
     disks = [key for key, value in config.items() if is_disk(kind, key, unused=False)]
     fitting = [key for key in disks if parse_property_string(str(config[key])).get("size") == format_size(size)]
