@@ -63,7 +63,7 @@ FAILING: dict[str, dict[str, Any]] = {
         "cluster": {100: {"lock": "migrate"}},
         "move": {"guest": 100, "target": "pve2"},
         "kind": "locked",
-        "words": ["no running migration task", "qm unlock 100", "Nothing was changed"],
+        "words": ["no migration task runs", "qm unlock 100", "Nothing was changed"],
     },
     "a backup in progress": {
         "cluster": {100: {"lock": "backup"}},
