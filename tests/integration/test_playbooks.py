@@ -92,7 +92,7 @@ def test_guests_leave_and_return_and_a_webhook_is_told(lab: Lab, tmp_path: Path)
         told = {"pve_notify_url": url, "pve_notify_fields": {"topic": "ops"}}
         gone = play("pve.mobility.evacuate_node", lab, "-v", variables={**given, **told})
         assert gone.code == 0, gone.text
-        text = f"Cluster {lab.api('/cluster/status')[0]['name']}: pve2: 2 of 2 guests moved"
+        text = f"OK: Cluster {lab.api('/cluster/status')[0]['name']}: pve2: 2 of 2 guests moved"
         assert got == [{"topic": "ops", "text": text, "message": text}]
         assert "secret-token" not in gone and "TASK [Read the variables]" in gone
         assert "pve2" not in nodes(lab).values()

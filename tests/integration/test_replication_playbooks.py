@@ -81,7 +81,7 @@ def test_a_webhook_is_told_about_stale_copies(lab: Lab) -> None:
     with webhook() as (url, got):
         assert playbook("replication_audit", lab, pve_notify_url=url).code == 2
     name = lab.api("/cluster/status")[0]["name"]
-    assert [message["text"] for message in got] == [f"Cluster {name}: Problems with 1 of 6 copies: 101 stale."]
+    assert [message["text"] for message in got] == [f"Failed: Cluster {name}: Problems with 1 of 6 copies: 101 stale."]
 
 
 def test_the_audit_of_many_copies_is_short() -> None:

@@ -98,7 +98,7 @@ def test_an_upgrade_and_its_report(start, tmp_path):
     done = job(lab).succeed()
     assert_finished(lab, before)
     assert done.report["title"] == "Rolling upgrade of 2 nodes from 9.1.4 to 9.2.11"
-    assert done.report["answer"].endswith("Shut down: 120 gpu. Restarted to move: 200 dns.")
+    assert "Shut down: 120 gpu. Restarted to move: 200 dns. Without service: " in done.report["answer"]
     done.report["nodes"][0]["kept_files"] = ["/etc/<b>.conf"]
     maintenance.write(str(tmp_path / "r.md"), done.report, done.result["journal"]["plan"])
     assert "| pve-manager | 9.1.4 | 9.2.11 | pve1, pve2 |" in (tmp_path / "r.md").read_text()
@@ -271,8 +271,8 @@ def test_a_node_that_does_not_come_back(start):
 @pytest.mark.parametrize("vmid", [200, 110])
 def test_a_guest_that_died_stops_the_upgrade(start, vmid):
     lab = start()
-    failed = job(lab, after=lambda _node: lab.cluster.nodes[places(lab)[vmid]].running.pop(vmid)).run()
-    for error in (failed.error, job(lab, drop_safeguards=["after"]).run().error):
+    failed = job(lab, before=lambda _node: lab.cluster.nodes[places(lab)[vmid]].running.pop(vmid)).run()
+    for error in (failed.error, job(lab, drop_safeguards=["before"]).run().error):
         assert error.startswith(f"pve1: {vmid} ")
         assert "ran before and does not run now" in error
     assert outdated(lab) == ["pve2"]
