@@ -193,8 +193,9 @@ def planning_snapshots(work: DrainRecord, may_move: Callable[[Guest], bool]) -> 
             EVERYTHING | {"history"}, configs=configs, history=EARLIER_MOVES, thin_metadata=bool(few_configs)
         )
         state = collect_snapshot(work.session, parts, seen)
-        if few_configs:
-            state = with_link_speeds(work.session, state, next(filter(may_move, seen.guests)).node)
+        first = next(filter(may_move, seen.guests), None)
+        if first is not None:
+            state = with_link_speeds(work.session, state, first.node)
         if any(task.type == "vzmigrate" for task in state.tasks):
             # A container that is off for its move is waited for, unlike one that is down.
             moving = InFlightReader(work.session).read(seen, (), own=few_configs)
