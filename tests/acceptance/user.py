@@ -57,6 +57,8 @@ class User:
         if set(features) != self._features:
             self._features = set()
             command = f"api_access {ACCESS} -e features={','.join(sorted(set(features)))} -e exclusive=true"
+            if self.manual.has_option("api_access", "revoke"):
+                command += " -e revoke=true"
             self._judge_exit(command, self._start(command, self.cluster.connection, quick=True), fails=False)
             self._features = set(features)
 
