@@ -15,6 +15,8 @@ description:
   - Checks whether a node can be taken out of service. The cluster must keep its quorum without one more node, all nodes
     must be online and in service, replication must work and be on time, no backup may be running, and Ceph must be
     healthy if the nodes run it.
+  - A replica that lacks a disk is a problem too, although its job works. That is seen with SSH to its node, or with
+    a token that may list volumes, as the feature V(everyday) may.
   - Ceph must also allow the OSDs, monitors and metadata servers of O(without), or of each single node, to stop. With
     O(node), its daemons must run the installed version. See R(Ceph, ansible_collections.pve.mobility.docsite.ceph).
   - The quorum is counted in votes, with those of a connected QDevice. If V(quorum) is accepted, the check V(fencing)

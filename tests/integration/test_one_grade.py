@@ -10,7 +10,7 @@ import pytest
 
 from tests.chaos.remote import STORAGES as REMOTE_STORAGES
 from tests.integration import test_import_vm as imports
-from tests.integration.by_token import sh, succeeds
+from tests.integration.by_token import sh, succeeds, task
 from tests.integration.drill_kill import drill
 from tests.integration.recovery_case import STORAGES, alive, copies, dead, recover, running, vm
 from tests.unit.remote.test_operator import MOVE, clusters
@@ -41,6 +41,17 @@ def test_a_drill_boots_the_copy_that_exists(bad, good):
 def test_a_move_prefers_the_copy_that_exists(bad, good):
     result = succeeds(with_a_wiped_copy(bad, good), "migrate", guest=100, target=[bad, good], check=True)
     assert result["target"] == good
+
+
+@pytest.mark.parametrize(("features", "shells"), [(("upgrade",), True), (("everyday",), False)])
+def test_the_cluster_is_not_ready_while_a_copy_is_gone(features, shells):
+    lab = with_a_wiped_copy("pve2", "pve3")
+    access = {"features": features, "shells": shells}
+    (problem,) = task(lab, "cluster_ready", **access)["failure"]["problems"]
+    assert (problem["check"], problem["node"]) == ("replication", "pve2")
+    succeeds(lab, "cluster_ready", without=["pve2"], **access)
+    succeeds(lab, "replication_job", guest=100, sync_now=True)
+    succeeds(lab, "cluster_ready", **access)
 
 
 @EITHER_WAY

@@ -12,7 +12,7 @@ import re
 from typing import Any
 
 from ..common import errors
-from ..model.cluster.unknown import REPORTED
+from ..model.cluster.unknown import REPORTED, Cause
 
 Invalid = errors.Invalid
 MobilityError = errors.MobilityError
@@ -63,7 +63,10 @@ class ApiError(MobilityError):
     :ivar status: HTTP status (also 595 to 599).
     :ivar reason: the server's own words for the error.
     :ivar parameters: errors by parameter.
+    :ivar cause: what such an error means for the thing that was to be read.
     """
+
+    cause = Cause.ERROR
 
     def __init__(
         self, message: str, status: int = 0, reason: str = "", parameters: dict[str, str] | None = None, **details: Any
@@ -84,6 +87,7 @@ class NotFound(ApiError):
 
 class PermissionDenied(ApiError):
     kind = "permission"
+    cause = Cause.DENIED
 
 
 class Locked(ApiError):
@@ -94,12 +98,20 @@ class Locked(ApiError):
 
 class NoQuorum(TransientError):
     kind = "no_quorum"
+    cause = Cause.OTHER
 
 
 class NodeUnreachable(TransientError):
     """No answer from an API host, or from the node that it passed the request on to."""
 
     kind = "node_unreachable"
+    cause = Cause.SILENT
+
+
+class StorageTooSlow(NodeUnreachable):
+    """The API host has given up on a node that waits for a storage."""
+
+    cause = Cause.SLOW_STORAGE
 
 
 class Modified(ApiError):
@@ -188,7 +200,8 @@ def error_from_answer(
             else "check that the node is up and that pveproxy and pvedaemon are running there"
         )
         which = "node " + node if node else "the node"
-        return NodeUnreachable(
+        unreachable = StorageTooSlow if slow else NodeUnreachable
+        return unreachable(
             f"{host} could not reach {which} ({reason or status}, {where}): {fix}.",
             node=node,
             **facts,
@@ -228,8 +241,8 @@ def error_from_answer(
         return NotFound(f"{reason} ({where}).", **facts)
     # Reading changes nothing, so a failure that says nothing known is one of the node: it restarts, or is overloaded.
     kind = TransientError if method == "GET" and status >= 500 else ApiError
-    cause = reason or f"HTTP {status}"
-    return kind(f"{REPORTED}: {cause} ({where}).", **facts)
+    said = reason or f"HTTP {status}"
+    return kind(f"{REPORTED}: {said} ({where}).", **facts)
 
 
 def _node_in_path(path: str) -> str | None:

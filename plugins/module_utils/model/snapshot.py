@@ -4,14 +4,26 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any
 
 from ..common.codec import Malformed, deserialize, serialize
 from ..common.errors import Invalid
+from .cluster.unknown import Cause, Unknown
 from .state import PARTS, SCHEMA, ClusterState
 
 ALWAYS = ("schema", "parts", "all_guests", "unknown")
+_CAUSES_SINCE = 5
+_OLD_REASONS = {
+    Cause.ERROR: r"Proxmox VE reported an error",
+    Cause.DENIED: r"Permission|\b[A-Z]\w+\.[A-Z]\w+ on /",
+    Cause.SLOW_STORAGE: r"storage is slow",
+    Cause.NO_STATE: r"^\S+ is unknown\.$",
+    Cause.SILENT: r"does not answer|is offline",
+}
+"""Snapshots of earlier schemas have only these words for why something is unknown."""
 
 
 def serialize_snapshot(state: ClusterState) -> dict[str, Any]:
@@ -47,6 +59,16 @@ def deserialize_snapshot(value: Any) -> ClusterState:
             " pve.mobility that wrote it, or a newer one."
         )
     try:
-        return deserialize(ClusterState, {**value, "schema": SCHEMA})
+        state = deserialize(ClusterState, {**value, "schema": SCHEMA})
     except Malformed as problem:
         raise Invalid(f"The snapshot is damaged: {problem}. Collect it again with cluster_info.") from None
+    if schema < _CAUSES_SINCE:
+        return replace(state, unknown=tuple(map(_with_cause_of_old_reason, state.unknown)))
+    return state
+
+
+def _with_cause_of_old_reason(gap: Unknown) -> Unknown:
+    for cause, words in _OLD_REASONS.items():
+        if re.search(words, gap.why):
+            return replace(gap, cause=cause)
+    return gap

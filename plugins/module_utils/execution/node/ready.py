@@ -3,7 +3,8 @@
 """Can the cluster do without a node now, and is a node that was restarted really back?
 
 Requests for each look: 6, 1 for each node that is online (2 without Ceph), and 5 more for the node that has to be back.
-Ceph takes 7, and without a shell 1 for each daemon that is to stop.
+Ceph takes 7, and without a shell 1 for each daemon that is to stop. Judging the replicas takes 1 for each
+replicated guest, and a few for each node.
 """
 
 from __future__ import annotations
@@ -26,7 +27,6 @@ from ...common.ignoring import log_ignored
 from ...common.propstring import natural_sort_key, parse_bool
 from ...common.quantity import and_more, singular_or_plural
 from ...common.spelling import suggest_name, unknown_node_message
-from ...model.cluster.unknown import remedy_for
 from ...model.ha.maintenance import parse_maintenance
 from ...model.replication.jobs import ReplicationJob
 from ...model.software.version import is_older_version
@@ -36,6 +36,7 @@ from ..rights import read_rights, require_privileges
 from .ceph import WAIT, Objection, read_ceph
 from .host import Host
 from .quorum import has_quorum, quorum_losses
+from .replicas import incomplete_replicas
 
 POLL = 5.0
 CHECKS = ("quorum", "fencing", "nodes", "replication", "backups", "ceph", "groups")
@@ -47,7 +48,6 @@ SERVICES = frozenset(
     ("corosync", "pve-cluster", "pve-ha-crm", "pve-ha-lrm", "pvedaemon", "pveproxy", "pvescheduler", "pvestatd")
 )
 """The services without any of which a node is not back. A standalone node has no corosync: its unit's state says so."""
-WAIT_FOR_JOB = "wait for job"
 LATE = 900.0
 """Seconds by which a replication run may be late while no other runs on its node."""
 
@@ -65,6 +65,7 @@ class ReadyRequest:
     :ivar ignored: names of ``NODE_CHECKS``, and results of :func:`faults_of`.
     :ivar spare: nodes that the user keeps off.
     :ivar first_runs: whether the first run of a replication job has to end. A restart would make it begin again.
+    :ivar copies: whether the replicas themselves are judged too, once nothing else is wrong.
     :ivar accept_option: how the user accepts a check, for remedies.
     """
 
@@ -79,6 +80,7 @@ class ReadyRequest:
     ignored: frozenset[str] = frozenset()
     spare: frozenset[str] = frozenset()
     first_runs: bool = False
+    copies: bool = True
     accept_option: str = "accept"
 
 
@@ -90,6 +92,7 @@ class Problem:
     :ivar remedy: what the user can do about the problem.
     :ivar passes: whether healthy clusters have the problem now and then, and it ends by itself.
     :ivar restarting: whether the problem is how a node looks while it restarts.
+    :ivar copying: whether the problem lasts until a replication run has ended.
     """
 
     check: str
@@ -98,6 +101,7 @@ class Problem:
     node: str | None = None
     passes: bool = False
     restarting: bool = False
+    copying: bool = False
 
     def as_dict(self) -> dict[str, Any]:
         return {"check": self.check, "message": self.message, "remedy": self.remedy, "node": self.node}
@@ -105,6 +109,10 @@ class Problem:
 
 class NotYet(Blocked):
     """The cluster is not ready, but all its problems pass by themselves."""
+
+
+class StillCopying(TimedOut):
+    """The time is up while a first copy is made, or waits for another run."""
 
 
 @dataclass(slots=True)
@@ -255,7 +263,8 @@ def _not_ready_error(wanted: ReadyRequest, seen: ClusterStatus, seconds: float) 
     text = f"{first.message}{and_more(len(more))}; {first.remedy}."
     facts = _result(seen, seconds)
     if wanted.timeout:
-        return TimedOut(f"{what} after {wanted.timeout:g} s: {text}", **facts)
+        late = StillCopying if any(problem.copying for problem in seen.problems) else TimedOut
+        return late(f"{what} after {wanted.timeout:g} s: {text}", **facts)
     refusal = NotYet if all(problem.passes for problem in seen.problems) else Blocked
     return refusal(f"{what}: {text}", **facts)
 
@@ -270,7 +279,7 @@ def _check_cluster(session: Session, wanted: ReadyRequest, host: Host | None) ->
         rows = session.get("/cluster/status") or ()
     except TransientError as silence:
         session.rotate()
-        remedy = remedy_for(silence.message)
+        remedy = silence.cause.remedy()
         seen.problems.append(Problem("quorum", silence.message.rstrip("."), remedy, restarting=True))
         return seen
     nodes = {str(row["name"]): bool(row.get("online")) for row in rows if row.get("type") == "node"}
@@ -294,12 +303,14 @@ def _check_cluster(session: Session, wanted: ReadyRequest, host: Host | None) ->
             seen.problems += _ha_group_problems(session, nodes)
     for message, remedy in _ceph_objections(session, wanted, nodes, seen, host):
         seen.problems.append(Problem("ceph", message, remedy, passes=remedy == WAIT))
+    if "replication" in wanted.checks and wanted.copies and not seen.problems:
+        seen.problems += _replica_problems(session, targets=set(online) - wanted.without)
     return seen
 
 
 def _unknown_problem(check: str, what: str, error: ApiError, node: str | None = None) -> Problem:
     """Return the problem that something could not be read."""
-    remedy = f"{remedy_for(error.message, node)}, and check again"
+    remedy = f"{error.cause.remedy(node)}, and check again"
     return Problem(check, f"{what} is unknown: {error.message.rstrip('.')}", remedy, node=node)
 
 
@@ -395,6 +406,14 @@ def _replication_problems(
                 yield problem
 
 
+def _replica_problems(session: Session, targets: Collection[str]) -> Iterator[Problem]:
+    try:
+        for found in incomplete_replicas(session, targets):
+            yield Problem("replication", found.message, found.remedy, node=found.node)
+    except ApiError as error:
+        yield _unknown_problem("replication", "the state of the replicas", error)
+
+
 def _job_problem(session: Session, job: ReplicationJob, node: str, ahead: str | None, now: int) -> Problem | None:
     """Return the problem of a replication job that fails, has no first copy or is late; else None.
 
@@ -406,7 +425,8 @@ def _job_problem(session: Session, job: ReplicationJob, node: str, ahead: str | 
         return Problem("replication", f"{name} fails ({failure.cause})", failure.cure, node=node)
     if not job.last_sync:
         text = f"{name} has not finished its first run" if job.running else f"{name} has never run"
-        return Problem("replication", text, f"{WAIT_FOR_JOB} {ahead}" if ahead else see_log, node=node, passes=True)
+        remedy = f"wait for job {ahead}" if ahead else see_log
+        return Problem("replication", text, remedy, node=node, passes=True, copying=ahead is not None)
     if now and job.next_sync > 1 and not ahead and now - job.next_sync > LATE:
         text = f"{name} is {round((now - job.next_sync) / 60)} min late"
         return Problem("replication", text, see_log, node=node)
@@ -463,9 +483,7 @@ def _returning_node_problems(
         status = session.get(f"/nodes/{node}/status")
         faults = faults_of(session, node)
     except TransientError as silence:
-        yield Problem(
-            "nodes", silence.message.rstrip("."), remedy_for(silence.message, node), node=node, restarting=True
-        )
+        yield Problem("nodes", silence.message.rstrip("."), silence.cause.remedy(node), node=node, restarting=True)
         return
     seen.kernel = str((status.get("current-kernel") or {}).get("release") or "") or None
     seen.uptime = int(status.get("uptime", 0) or 0)

@@ -24,7 +24,7 @@ from typing import Any
 from ...api.session import Session
 from ...common.grouped import group_by_key
 from ...model.cluster.resources import Guest, Node, Resources
-from ...model.cluster.unknown import Unknown
+from ...model.cluster.unknown import Cause, Unknown
 from ...model.guests.guest_config import GuestConfig
 from ...model.records.record import cordoned_nodes, with_cordons
 from ...model.state import PARTS, ClusterState
@@ -134,7 +134,8 @@ def _read_fields(
     cluster.note_what_is_hidden()
     for node in asked:
         if not node.online:
-            reader.dead[node.name] = f"{node.name} is {node.status}."
+            cause = Cause.NO_STATE if node.status == "unknown" else Cause.SILENT
+            reader.give_up(node.name, f"{node.name} is {node.status}.", cause)
     replicated = {job.guest for job in cluster.jobs}
     # Only the nodes where the guests are now know how their jobs are doing.
     with_jobs = frozenset(guest.node for guest in guests if guest.vmid in replicated)
@@ -230,9 +231,9 @@ def _note_silent_nodes(
     for node in asked:
         if node.name not in reader.dead:
             continue
-        why = reader.dead[node.name]
+        gap = reader.dead[node.name]
         for part in ("node_facts", "storages", "running", "replication", "history"):
             if part in parts:
-                reader.missing(part, why, node=node.name)
+                reader.missing(part, gap.why, gap.cause, node=node.name)
         if by_node.get(node.name):
-            reader.missing("guest_configs", why, node=node.name)
+            reader.missing("guest_configs", gap.why, gap.cause, node=node.name)

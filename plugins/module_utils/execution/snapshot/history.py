@@ -66,7 +66,7 @@ class HistoryReading:
             log_ignored(error)
             return
         except ApiError as error:
-            self.reader.missing("history", f"A task log could not be read: {error.reason}", node=task.node)
+            self.reader.missing("history", f"A task log could not be read: {error.reason}", error.cause, node=task.node)
             return
         self.logs[upid.text] = lines
         progress = Progress()

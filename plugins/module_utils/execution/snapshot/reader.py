@@ -20,7 +20,7 @@ from typing import Any
 from ...api.errors import ApiError, NodeUnreachable, NotFound, NotImplementedByRelease, PermissionDenied
 from ...api.session import Session
 from ...common.ignoring import log_ignored
-from ...model.cluster.unknown import REPORTED, Unknown
+from ...model.cluster.unknown import REPORTED, Cause, Unknown
 
 WORKERS = 8
 """Simultaneous requests. An API host has three workers of its own, and passes most requests on."""
@@ -48,7 +48,7 @@ class Reader:
         self._sessions: list[Session] = []
         self._own = threading.local()
         self._lock = threading.Lock()
-        self.dead: dict[str, str] = {}
+        self.dead: dict[str, Unknown] = {}
         self._pool = ThreadPoolExecutor(WORKERS, thread_name_prefix="read")
 
     def __enter__(self) -> Reader:
@@ -115,15 +115,25 @@ class Reader:
 
     # ------------------------------------------------ reading
 
+    def gaps(self, part: str) -> dict[str, Unknown]:
+        """Return by node what kept a part from being read."""
+        found = {item.node: item for item in self.unknown if item.node is not None and item.part == part}
+        return found | self.dead
+
     def reasons(self, part: str) -> dict[str, str]:
         """Return by node why a part could not be read, as the end of a sentence."""
-        found = {item.node: item.why for item in self.unknown if item.node is not None and item.part == part}
-        return {node: why.rstrip(".") for node, why in (found | self.dead).items()}
+        return {node: gap.why.rstrip(".") for node, gap in self.gaps(part).items()}
 
-    def missing(self, part: str, why: str, **where: Any) -> None:
+    def missing(self, part: str, why: str, cause: Cause = Cause.OTHER, **where: Any) -> None:
         """Note that a part could not be read, and why."""
+        if where.get("privileges"):
+            cause = Cause.DENIED
         with self._lock:
-            self.unknown.append(Unknown(part, why, **where))
+            self.unknown.append(Unknown(part, why, cause=cause, **where))
+
+    def give_up(self, node: str, why: str, cause: Cause = Cause.SILENT) -> None:
+        """Ask a node no more."""
+        self.dead[node] = Unknown("", why, node=node, cause=cause)
 
     def get(
         self, part: str, path: str, params: Mapping[str, Any] | None = None, *, probe: bool = False, absent: Any = None
@@ -146,24 +156,23 @@ class Reader:
                 raise
             where, privileges = error.details.get("path"), tuple(error.details.get("privileges", ()))
             why = f"{' or '.join(privileges)} on {where} is missing." if where else error.reason
-            self.missing(part, why, node=node, vmid=vmid, path=where, privileges=privileges)
+            self.missing(part, why, Cause.DENIED, node=node, vmid=vmid, path=where, privileges=privileges)
         except NodeUnreachable as error:
             if node is None:
                 raise
             if "/storage" in path and self._is_alive(node):
-                self.missing(
-                    part, f"{node} does not answer in time: a storage is slow, or does not respond.", node=node
-                )
+                why = f"{node} does not answer in time: a storage is slow, or does not respond."
+                self.missing(part, why, Cause.SLOW_STORAGE, node=node)
                 return None
-            self.dead[node] = f"{node} does not answer ({error.reason or 'no answer in time'})."
+            self.give_up(node, f"{node} does not answer ({error.reason or 'no answer in time'}).")
         except NotFound as error:
             if vmid is not None:
                 raise
-            self.missing(part, _describe_error(error), node=node)
+            self.missing(part, _describe_error(error), Cause.ERROR, node=node)
         except ApiError as error:
             if absent is not None and isinstance(error, NotImplementedByRelease):
                 return absent
-            self.missing(part, _describe_error(error), node=node, vmid=vmid)
+            self.missing(part, _describe_error(error), Cause.ERROR, node=node, vmid=vmid)
         return None
 
     def _get_twice(self, node: str | None, path: str, params: dict[str, Any], probe: bool) -> Any:

@@ -16,6 +16,7 @@ from ...api.errors import Invalid
 from ...common import codec
 from ...common.propstring import natural_sort_key, parse_int
 from ...model.cluster.resources import Guest, Resources
+from ...model.cluster.unknown import Cause
 from ...model.guests.guest_config import GuestConfig
 from ...model.moves.disk_move import StoredVolume, parse_stored_volume
 from ...planning.storage.zfs_storage import StorageOnNode
@@ -33,10 +34,12 @@ class NodeZfs:
 
     :ivar rows: the rows that the node has returned, by part and name, without the parts that could not be read.
     :ivar why: the reason for each part that could not be read.
+    :ivar causes: the cause of each.
     """
 
     rows: dict[str, dict[str, Mapping[str, Any]]] = field(default_factory=dict)
     why: dict[str, str] = field(default_factory=dict)
+    causes: dict[str, Cause] = field(default_factory=dict)
 
     def row(self, part: str, name: str) -> Mapping[str, Any]:
         return self.rows.get(part, {}).get(name, {})
@@ -50,7 +53,7 @@ def read_nodes(reader: Reader, resources: Resources) -> dict[str, NodeZfs]:
     found = {node.name: NodeZfs() for node in resources.nodes}
     for node in resources.nodes:
         if not node.online:
-            reader.dead[node.name] = "it is offline"
+            reader.give_up(node.name, "it is offline")
 
     def read_part(name: str, part: str, path: str, key: str) -> None:
         rows = reader.get(part, f"/nodes/{name}/{path}")
@@ -59,8 +62,9 @@ def read_nodes(reader: Reader, resources: Resources) -> dict[str, NodeZfs]:
 
     reader.each([partial(read_part, name, part, *where) for name in found for part, where in _PARTS.items()])
     for part in _PARTS:
-        for name, why in reader.reasons(part).items():
-            found[name].why[part] = why
+        for name, gap in reader.gaps(part).items():
+            found[name].why[part] = gap.why.rstrip(".")
+            found[name].causes[part] = gap.cause
     return found
 
 
@@ -90,6 +94,7 @@ def _storage_on_node(name: str, answers: NodeZfs, storage: str, dataset: str) ->
         pool_alloc=parse_int(pool, "alloc"),
         reserved=reserved,
         why=why,
+        cause=answers.causes.get("datasets", Cause.OTHER),
     )
 
 

@@ -16,13 +16,12 @@ from ...api.errors import Invalid
 from ...api.session import Session
 from ...api.tasks import strip_timestamp
 from ...checks.finding import Finding, Severity, finding, warn
-from ...common.codec import serialize
 from ...common.propstring import natural_sort_key
 from ...common.quantity import format_count
 from ...inputs.values import names_in, options_in, yes_or_no
 from ...model.cluster.datacenter import PROPERTIES
 from ...model.cluster.resources import Resources
-from ...model.cluster.unknown import remedy_for
+from ...model.cluster.unknown import Cause
 from ...model.guests.guest_config import GuestConfig
 from ...model.storage.disk import Disk, DiskKind
 from ...model.storage.storage_types import ZFS
@@ -169,17 +168,19 @@ def _pair_with_actual(
 
 def _unread_findings(reader: Reader, hidden: bool) -> list[Finding]:
     """Return a warning for each thing that could not be read, and so may be wrong too."""
-    found = {(item.node or "", item.why.rstrip(".")) for item in reader.unknown if item.part != "datasets"}
+    gaps = (item for item in reader.unknown if item.part != "datasets")
+    causes = {(item.node or "", item.why.rstrip(".")): item.cause for item in gaps}
     if hidden:
-        found.add(("", "disks of guests are listed only with Datastore.Allocate on /storage or VM.Config.Disk on /vms"))
+        why = "disks of guests are listed only with Datastore.Allocate on /storage or VM.Config.Disk on /vms"
+        causes["", why] = Cause.DENIED
     findings = []
-    for node, why in sorted(found, key=lambda row: (natural_sort_key(row[0]), row[1])):
+    for node, why in sorted(causes, key=lambda row: (natural_sort_key(row[0]), row[1])):
         of_node = f" of {node}" if node else ""
         findings.append(
             warn(
                 "standard-unproven",
                 f"not everything{of_node} could be checked, so the report may be incomplete: {why}",
-                f"{remedy_for(why, node or None)}, and run this again",
+                f"{causes[node, why].remedy(node or None)}, and run this again",
                 node=node or None,
                 why=why,
             )
@@ -325,7 +326,7 @@ def _result(found: Audit, held: Sequence[Standard], strays: Sequence[Stray]) -> 
                 "storage": item.wanted.id,
                 "pool": item.wanted.pool,
                 "defined": item.row is not None,
-                "nodes": [serialize(node) | {"capacity": node.capacity} for node in item.nodes],
+                "nodes": [node.as_dict() for node in item.nodes],
             }
             for item in held
         ],

@@ -15,7 +15,6 @@ from ...api.errors import Conflict, MaybeSent, Modified, NotActivated, Unsupport
 from ...api.session import Session
 from ...checks.finding import Finding
 from ...checks.storage_loss import StorageLoss
-from ...common.codec import serialize
 from ...common.ignoring import log_ignored
 from ...model.cluster.resources import Guest, Resources
 from ...model.guests.backup import parse_backup_job
@@ -295,7 +294,7 @@ def _result(
     return {
         "changed": change.changed,
         "storage": {"storage": change.id, "type": "zfspool", **change.after} if change.after is not None else None,
-        "nodes": [serialize(item) | {"capacity": item.capacity} for item in states],
+        "nodes": [item.as_dict() for item in states],
         "updated": [] if change.removes else sorted(change.put),
         "removed": [] if change.removes or change.creates else change.delete,
         "findings": [item.as_dict() for item in findings],

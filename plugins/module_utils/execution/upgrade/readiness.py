@@ -44,7 +44,8 @@ def require_ready(task: UpgradeTask, checks: Sequence[str] = ready.CHECKS, **opt
     accept.append("backups")
     accept += options.get("accept", ())
     wanted = ready.from_options({**options, "checks": list(checks), "accept": accept})
-    wanted = replace(wanted, accept_option="accept_checks", first_runs=not wanted.timeout)
+    # The drain of each node judges the replicas of its guests.
+    wanted = replace(wanted, accept_option="accept_checks", first_runs=not wanted.timeout, copies=False)
     try:
         return ready.run(task.session, wanted, host=task.host)
     except ready.NotYet as refusal:
@@ -53,9 +54,7 @@ def require_ready(task: UpgradeTask, checks: Sequence[str] = ready.CHECKS, **opt
             return refusal.details
         try:
             return _wait_until_ready(task, wanted, refusal, task.request.settle_timeout)
-        except TimedOut as late:
-            if not any(row["remedy"].startswith(ready.WAIT_FOR_JOB) for row in late.details["problems"]):
-                raise
+        except ready.StillCopying as late:
             # A first run copies whole disks, as a backup does.
             return _wait_until_ready(task, wanted, late, task.request.backup_timeout)
 

@@ -7,7 +7,7 @@ They are reported, never guessed.
 
 from __future__ import annotations
 
-import re
+import enum
 from dataclasses import dataclass
 
 from ...common.names import NodeName, Path, Sentence
@@ -15,24 +15,32 @@ from ...common.names import NodeName, Path, Sentence
 REPORTED = "Proxmox VE reported an error"
 """The words that begin the reason if a request was answered with an error other than missing privileges."""
 GIVE_PRIVILEGES = "give the token the missing privileges"
-_DENIED = re.compile(r"Permission|\b[A-Z]\w+\.[A-Z]\w+ on /")
-_SILENT = re.compile(r"does not answer|did not answer|could not reach|No API host answers|gets no answer|is offline")
 
 
-def remedy_for(why: str, node: str | None = None) -> str:
-    """Return what to do about something that could not be read. Snapshots keep only the reason, so that decides."""
-    if REPORTED in why:
-        where = f"on {node}" if node else "on the API host"
-        return f"fix that error (see journalctl -u pveproxy -u pvedaemon {where})"
-    if _DENIED.search(why):
-        return GIVE_PRIVILEGES
-    if "storage is slow" in why or "pvesm status" in why:
-        return f"check that all storages respond on {node or 'the nodes'} (pvesm status)"
-    if why.rstrip(".") == f"{node} is unknown":
-        return f"find out why {node} does not report its state (systemctl status pvestatd)"
-    if _SILENT.search(why):
-        return f"bring {node or 'one of the nodes in api_host'} back"
-    return "remove that cause"
+class Cause(enum.Enum):
+    """What kept something from being read."""
+
+    ERROR = "error"
+    DENIED = "denied"
+    SLOW_STORAGE = "slow-storage"
+    NO_STATE = "no-state"
+    """The node runs, but does not report its state."""
+    SILENT = "silent"
+    OTHER = "other"
+
+    def remedy(self, node: str | None = None) -> str:
+        match self:
+            case Cause.ERROR:
+                return f"fix that error (see journalctl -u pveproxy -u pvedaemon on {node or 'the API host'})"
+            case Cause.DENIED:
+                return GIVE_PRIVILEGES
+            case Cause.SLOW_STORAGE:
+                return f"check that all storages respond on {node or 'the nodes'} (pvesm status)"
+            case Cause.NO_STATE:
+                return f"find out why {node} does not report its state (systemctl status pvestatd)"
+            case Cause.SILENT:
+                return f"bring {node or 'one of the nodes in api_host'} back"
+        return "remove that cause"
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,7 +60,8 @@ class Unknown:
     vmid: int | None = None
     path: Path | None = None
     privileges: tuple[str, ...] = ()
+    cause: Cause = Cause.OTHER
 
     @property
     def remedy(self) -> str:
-        return remedy_for(self.why, self.node)
+        return self.cause.remedy(self.node)

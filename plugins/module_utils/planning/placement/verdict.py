@@ -68,13 +68,19 @@ class DrainHistory:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LeftGuest:
-    """A guest that is still on a drained node, with the reason and the remedy."""
+    """A guest that is still on a drained node, with the reason and the remedy.
+
+    :ivar leaves_later: whether HA moves it when the node enters maintenance mode.
+    :ivar in_backup: whether only a backup keeps it.
+    """
 
     guest: Guest
     moving: bool
     fate: Fate
     why: str
     remedy: str
+    leaves_later: bool = False
+    in_backup: bool = False
 
     @property
     def busy(self) -> bool:
@@ -183,28 +189,31 @@ def _explain_left_guest(goal: DrainGoal, history: DrainHistory, look: ClosingLoo
     why = "it appeared on the node during the run"
     remedy = "run this again"
     fate = Fate.HOLDS
+    leaves_later = in_backup = False
     if guest.vmid in history.not_stopped:
         why, remedy = history.not_stopped[guest.vmid], "shut it down by hand"
     elif entry is not None and entry.stage == MAINTENANCE:
-        why, remedy = "an HA rule prefers this node", _LEAVES_LATER
+        why, remedy, leaves_later = "an HA rule prefers this node", _LEAVES_LATER, True
     elif entry is not None and entry.stage == FAILED:
         why, remedy = str(entry.row.get("msg", entry.why)), "fix the cause and run this again"
     elif guest.vmid in goal.excluded:
         why, remedy, fate = EXCLUDED, "", Fate.STAYS
     elif backup and (stay is None or stay.fate is Fate.STAYS):
-        why, remedy = backup, _AFTER_BACKUP
+        why, remedy, in_backup = backup, _AFTER_BACKUP, True
     elif stay is not None and stay.fate is Fate.STAYS and guest.condition is Condition.RUNNING:
         why = "it was started during the run"
     elif stay is not None:
         why, remedy, fate = stay.why, stay.remedy, stay.fate
     elif guest.managed and goal.maintenance_follows:
-        why, remedy = "HA has just moved it there", _LEAVES_LATER
+        why, remedy, leaves_later = "HA has just moved it there", _LEAVES_LATER, True
     elif guest.managed:
         why, remedy = f"HA or someone else has just moved it there; {_CAME_BACK}", _CAME_BACK
     is_kept_source = guest.maybe_moved_away and fate is Fate.STAYS and guest.vmid not in history.in_transit
     ha_starts_it = guest.hastate in MAY_START and fate is Fate.HOLDS
     moving = ha_starts_it or bool(backup) or (guest.lock == "migrate" and not is_kept_source)
-    return LeftGuest(guest=guest, moving=moving, fate=fate, why=why, remedy=remedy)
+    return LeftGuest(
+        guest=guest, moving=moving, fate=fate, why=why, remedy=remedy, leaves_later=leaves_later, in_backup=in_backup
+    )
 
 
 def _why_backup_may_start(look: ClosingLook, guest: Guest) -> str:
@@ -220,7 +229,7 @@ def _describe_failed_moves(
     """Return the failure message about guests that did not move or have died; empty if there are none."""
     causes = {entry.move.label: _result_row(entry, look)["msg"] for entry in entries if entry.stage == FAILED}
     explained = {entry.move.guest for entry in entries if entry.stage == FAILED}
-    explained |= {item.guest.vmid for item in left if item.remedy == _LEAVES_LATER}
+    explained |= {item.guest.vmid for item in left if item.leaves_later}
     for item in left:
         if item.fate is Fate.HOLDS and item.busy and item.guest.vmid not in explained and not goal.skips_pinned:
             causes[item.guest.label] = f"{item.guest.label}: {item.why}"
@@ -243,7 +252,7 @@ def _describe_failed_moves(
     if still_off := [item.guest.label for item in left if item.guest.vmid in goal.owed_start and not item.busy]:
         verb = singular_or_plural(still_off, "stays", "stay")
         moved += f". {format_short_list(still_off)} {verb} shut down until state=restored or state=returned"
-    in_backups = {item.guest.label for item in left if item.remedy == _AFTER_BACKUP}
+    in_backups = {item.guest.label for item in left if item.in_backup}
     remedy = _AFTER_BACKUP if causes.keys() <= in_backups else "fix the cause and run this again"
     return f"{headline}: {causes[first].rstrip('.')}.{more} {moved}. {remedy.capitalize()}."
 

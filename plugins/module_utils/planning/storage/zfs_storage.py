@@ -6,12 +6,14 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from typing import Any
 
 from ...checks.effects import STORAGE_GOES
 from ...checks.finding import Finding, Severity, block, finding
 from ...checks.storage_loss import StorageLoss
+from ...common.codec import serialize
 from ...common.propstring import natural_sort_key
-from ...model.cluster.unknown import remedy_for
+from ...model.cluster.unknown import Cause
 from ...model.storage.storage_types import ZFS
 from ...model.storage.storages import Storage, accepted_disk_content
 from ...model.storage.zfs_storage import StorageChange
@@ -27,6 +29,7 @@ class StorageOnNode:
     :ivar dataset: whether the dataset exists; None when that is unknown, with the reason in ``why``.
     :ivar reserved: percentage of the pool that data and reservations take.
     :ivar why: why the dataset or the pool is unknown.
+    :ivar cause: what kept the datasets from being read.
     """
 
     node: str
@@ -41,11 +44,17 @@ class StorageOnNode:
     pool_alloc: int = 0
     reserved: int | None = None
     why: str = ""
+    cause: Cause = Cause.OTHER
 
     @property
     def capacity(self) -> int | None:
         """Percentage of the pool in use."""
         return round(100 * self.pool_alloc / self.pool_size) if self.pool_size else None
+
+    def as_dict(self) -> dict[str, Any]:
+        row: dict[str, Any] = serialize(self)
+        del row["cause"]
+        return row | {"capacity": self.capacity}
 
 
 def nodes_of(values: Mapping[str, str] | None, everything: Iterable[str]) -> frozenset[str]:
@@ -115,7 +124,7 @@ def check_node(item: StorageOnNode, dataset: str, no_pool: str, unhealthy: Sever
         yield block(
             "dataset-unproven",
             f"it is unknown whether {node} has the dataset {dataset} ({item.why})",
-            f"{remedy_for(item.why, node)}, or leave {node} out of nodes",
+            f"{item.cause.remedy(node)}, or leave {node} out of nodes",
             node=node,
             pool=dataset,
         )
