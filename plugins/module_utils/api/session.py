@@ -216,29 +216,10 @@ class Session:
         fix = proxy_advice(self.host) or "Check api_host, that pveproxy runs there, and the firewall."
         raise NodeUnreachable(f"No API host answers: {', '.join(silent)}. {fix}")
 
-    def _send_to_current_host(self, method: str, path: str, params: dict[str, Any], renew: bool = True) -> Any:
-        """Send one request to the current host.
-
-        :param renew: whether to log in again if the ticket has expired.
-        """
+    def _send_to_current_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
+        """Send one request to the current host, and return its data."""
         host = self.host
-        if host not in self._transports or (method != "GET" and self.clock.monotonic() - self._answered_at > IDLE):
-            self._transports[host] = Transport(self.connection, host)
-        self.sent += 1
-        answer = self._request(host, method, path, params)
-        if answer.status == 401 and not self._answered and self.connection.uses_token and self.connection.password:
-            # A shell often still has the token of another account when an administrator sets a password in it.
-            log.info("%s has no such token, so its password is used", self.connection.user)
-            self.connection = replace(self.connection, token_name=None, token_secret=None)
-            self._transports.clear()
-            return self._send_to_current_host(method, path, params)
-        if renew and answer.status == 401 and (self._answered or not self.connection.uses_token):
-            # An old ticket, or pve-cluster restarts there, and the host knows no users for a moment: nothing was
-            # carried out, so even a write may be sent again.
-            if self.connection.uses_token:
-                self.clock.sleep(TOKEN_RETRY_PAUSE_S)
-            self._transports[host] = Transport(self.connection, host)
-            return self._send_to_current_host(method, path, params, renew=False)
+        answer = self._request_as_known_user(host, method, path, params)
         if method != "GET" and _is_write_outcome_unknown(answer):
             raise MaybeSent(
                 f"{host} answered {method} {path} with HTTP {answer.status}, but not as Proxmox VE does, so the request"
@@ -258,10 +239,32 @@ class Session:
         self._answered_at = self.clock.monotonic()
         return response_data(answer.body)
 
+    def _request_as_known_user(self, host: str, method: str, path: str, params: dict[str, Any]) -> Answer:
+        """Send a request. If the credentials are refused, try the password, and then a new login."""
+        if host not in self._transports or (method != "GET" and self.clock.monotonic() - self._answered_at > IDLE):
+            self._transports[host] = Transport(self.connection, host)
+        answer = self._request(host, method, path, params)
+        if answer.status == 401 and not self._answered and self.connection.uses_token and self.connection.password:
+            # A shell often still has the token of another account when an administrator sets a password in it.
+            log.info("%s has no such token, so its password is used", self.connection.user)
+            self.connection = replace(self.connection, token_name=None, token_secret=None)
+            self._transports.clear()
+            self._transports[host] = Transport(self.connection, host)
+            answer = self._request(host, method, path, params)
+        if answer.status == 401 and (self._answered or not self.connection.uses_token):
+            # An old ticket, or pve-cluster restarts there, and the host knows no users for a moment: nothing was
+            # carried out, so even a write may be sent again.
+            if self.connection.uses_token:
+                self.clock.sleep(TOKEN_RETRY_PAUSE_S)
+            self._transports[host] = Transport(self.connection, host)
+            answer = self._request(host, method, path, params)
+        return answer
+
     def _request(self, host: str, method: str, path: str, params: dict[str, Any]) -> Answer:
         """Send a request, and log it with its status and its time."""
         request = f"{method} {path}{describe_parameters(method, params)} on {host}"
         began = self.clock.monotonic()
+        self.sent += 1
         try:
             answer = self._transports[host].request(method, path, params)
         except (NoHttpAnswer, MobilityError) as error:

@@ -29,6 +29,9 @@ from ..common.ignoring import ignoring, log_ignored
 from ..model.records.record import PARENT_COMMENT, PARENT_POOL
 from .user_cfg import ApiHosts, custom_roles, find_pve9_node
 
+_READS = 10
+"""How often the files of records are listed and read while other runs keep replacing them."""
+
 
 def state_folder() -> Path:
     """Return the folder in which the collection keeps its local state."""
@@ -148,20 +151,20 @@ class FileStore:
 
     def read(self, fresh: float = 0.0) -> dict[str, str]:
         """Return the text of each record file of this cluster, by the pool name that it stands for."""
-        found = {}
         with self._translating_os_errors():
             # Finding the folder of this cluster costs a request.
             has_records = os.access(self.base, os.R_OK) and any(self.base.glob("*/*-r*"))
             if not has_records:
                 return {}
-            for path in self.folder.glob("*-r*"):
-                try:
-                    found[f"{PARENT_POOL}/{path.name}"] = path.read_text("utf-8", "replace")
-                except FileNotFoundError:
-                    if not path.is_symlink():
-                        # Another run has just replaced the file.
-                        return self.read(fresh)
-        return found
+            for _attempt in range(_READS - 1):
+                # Another run may replace a file between the listing and its reading.
+                with contextlib.suppress(FileNotFoundError):
+                    return self._read_files()
+            return self._read_files()
+
+    def _read_files(self) -> dict[str, str]:
+        files = (path for path in self.folder.glob("*-r*") if path.exists() or not path.is_symlink())
+        return {f"{PARENT_POOL}/{path.name}": path.read_text("utf-8", "replace") for path in files}
 
     def create(self, pool: str, text: str) -> None:
         """Create the file of a revision atomically, unless it exists."""
