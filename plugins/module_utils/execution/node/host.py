@@ -19,6 +19,8 @@ from .identity import WHO_ARE_YOU, identify_node
 from .shell import ssh_command_to_node
 
 Argv = Sequence[str]
+BATCH = 20
+"""The most commands in one round trip. A script has to fit into one argument."""
 log = logging.getLogger(__name__)
 
 
@@ -73,7 +75,8 @@ class Host(ABC):
         """Run commands on any node of the cluster that this host is a node of. Nodes know each other's keys."""
         if self.prove(session, None) != node:
             commands = tuple(ssh_command_to_node(session, node, shlex.join(command)) for command in commands)
-        return self.run(*commands)
+        batches = (commands[start : start + BATCH] for start in range(0, len(commands), BATCH))
+        return [output for batch in batches for output in self.run(*batch)]
 
     def query(self, command: Argv) -> Output:
         """Run a command whose output is parsed: standard error is included only if it fails."""

@@ -6,7 +6,6 @@ from __future__ import annotations
 
 import json
 import re
-import shlex
 from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any
@@ -18,10 +17,6 @@ from ...model.storage.storage_types import ZFS
 from ...model.zfs.datasets import Dataset, list_datasets_command, parse_datasets
 from ..node.host import Argv, Host, Output
 from ..node.processes import LIST_GUESTS, running_guests
-from ..node.shell import ssh_command_to_node
-
-BATCH = 20
-"""The most commands in one round trip. A script has to fit into one argument."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,6 +40,9 @@ class ClusterShell:
     @property
     def entry(self) -> str:
         """The node to which Ansible connects."""
+        return self._prove_host()
+
+    def _prove_host(self) -> str:
         try:
             return self.host.prove(self.session, None)
         except MobilityError as error:
@@ -52,10 +50,10 @@ class ClusterShell:
             raise
 
     def run(self, node: str, *commands: Argv) -> list[Output]:
-        if commands and node != self.entry:
-            commands = tuple(ssh_command_to_node(self.session, node, shlex.join(command)) for command in commands)
-        batches = (commands[start : start + BATCH] for start in range(0, len(commands), BATCH))
-        return [output for batch in batches for output in self.host.run(*batch)]
+        if not commands:
+            return []
+        self._prove_host()
+        return self.host.run_on(self.session, node, *commands)
 
     def api(self, path: str, *options: str) -> list[dict[str, Any]] | None:
         """Read a list from the API as root with ``pvesh``; None if it cannot be read.
