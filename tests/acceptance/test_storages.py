@@ -116,7 +116,7 @@ def test_the_role_drain_storage(stage, user, judge):
 def test_the_role_zfs_storage_creates_datasets_and_a_storage(zfs, cluster, stage, user):
     standard = {NEW: {"pool": f"{stage.dataset}/standard", "sparse": True}}
     user.grant("standards")
-    user.thrice(user.role("zfs_storage", standard=standard, nodes=cluster.nodes, plan=None))
+    user.thrice(user.role("zfs_storage", standard=standard, nodes=cluster.nodes, move_disks=None, allow_stop=None))
     assert cluster.get(f"/storage/{NEW}")["pool"] == f"{stage.dataset}/standard"
     for node in cluster.nodes:
         assert cluster.get(f"/nodes/{node}/storage/{NEW}/status")["active"]

@@ -96,6 +96,8 @@ execution/failover/drill_replication.py:
   pvesh create: sent
 execution/grant_command.py:
   ansible-playbook pve.mobility.api_access: test_token_in_one_step::test_the_printed_command_cures_the_refusal
+execution/guest/discs.py:
+  qm set --boot: test_ways::test_a_token_that_cannot_restore_the_boot_order_prints_the_command
 execution/guest/boot.py:
   systemctl is-system-running: sent
 execution/imports/importing.py:

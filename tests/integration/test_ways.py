@@ -11,6 +11,7 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import MobilityError
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.migrate import ATTEMPTS, LOCK_IS_TAKEN
+from tests.integration.advice import paste, printed
 from tests.integration.by_token import succeeds, task
 from tests.integration.drain_case import drain, session
 from tests.integration.inprocess import Killed
@@ -370,3 +371,11 @@ def test_a_changed_disc_does_not_become_bootable(before):
     succeeds(lab, "migrate", guest=101, target="pve2", eject=True, features=features)
     assert hardware(lab)[101][2] == "none"
     assert boot("pve2") == expected
+
+
+def test_a_token_that_cannot_restore_the_boot_order_prints_the_command():
+    lab = start({101: WITH_DISC | {"running": False, "config": {"boot": "order=scsi0"}}})
+    result = task(lab, "migrate", guest=101, target="pve2", eject=True, features=["migrate", "eject"])
+    assert result["failure"]["kind"] == "task_failed"
+    paste(lab, "pve1", printed(result["msg"], "qm set"))
+    assert lab.get("/nodes/pve1/qemu/101/config")["boot"] == "order=scsi0"

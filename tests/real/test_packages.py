@@ -82,7 +82,8 @@ def test_the_lab_gives_the_same_results(lab, root):
     real, own = packages(lab, root, "checked"), simulated.packages(other, "checked")
     # The nodes of the lab have more packages.
     assert real.pop("versions").items() - own.pop("versions").items() == {("proxmox-ve", "1")}
-    assert real == own
+    # The folder of the real programs has never booted.
+    assert real == own | {"boot_s": 0}
     real, own = packages(lab, root, "installed"), simulated.packages(other, "installed")
     # The dummy kernel does not reach the boot loader.
     assert {key for key in real if real[key] != own[key]} == {"next_kernel", "reboot", "restart_for", "versions"}
