@@ -7,3 +7,5 @@ bugfixes:
     node, or accepting ``disk-snapshots-stay``.
   - zfs_storage role - ``--check`` lists the moves and shutdowns of the real run, and no longer advises deleting snapshots that can stay. Writing the
     plan no longer counts as a change.
+  - move_disk, zfs_storage role - the cloud-init drive of a running VM needs ``allow_stop`` unless it is a file. The advice to keep its source could
+    not work, because Proxmox VE always deletes it.

@@ -140,7 +140,7 @@ plan:
   description:
     - Moves that bring every disk to a standard storage, one for each disk, and their C(bytes) together. In a move,
       C(bytes) are those to copy, if known, and 0 if only the storage ID changes. C(stop) means that the running guest
-      must be stopped for it, C(delete) that the source can be deleted at once.
+      must be stopped for it. C(delete) is always V(true), for M(pve.mobility.move_disk).
   returned: success
   type: dict
   sample:

@@ -136,11 +136,19 @@ def test_a_storage_is_drained_to_lvm_by_the_machine_version_of_its_vms(release: 
         assert lab.cluster.storages.volumes("files", "pve1") == []
 
 
-def test_the_cloud_init_file_of_a_running_vm_can_be_deleted_but_not_its_zvol() -> None:
+@pytest.mark.parametrize("delete", [True, False])
+def test_the_cloud_init_file_of_a_running_vm_can_be_deleted_but_not_its_zvol(delete: bool) -> None:
     lab = start({"disk": "files:1G", "cloudinit": "files"}, storages={"files": FILES, "tank": ZFS})
-    options = {"guest": 100, "disk": "ide2", "delete": True}
+    options = {"guest": 100, "disk": "ide2", "delete": delete}
     assert severities(succeeds(lab, "move_disk", storage="tank", **options)) == {"disk-cloudinit-running": "warn"}
     assert "(disk-cloudinit-running)" in fails(lab, "move_disk", storage="files", **options)
+    assert task(lab, "move_disk", storage="files", accept=["disk-cloudinit-running"], **options | {"delete": False})[
+        "failed"
+    ]
+    assert succeeds(lab, "move_disk", storage="files", allow_stop=True, **options)["changed"]
+    assert lab.cluster.storages.volumes("tank", "pve1") == []
+    assert lab.get("/nodes/pve1/qemu/100/status/current")["status"] == "running"
+    assert not succeeds(lab, "move_disk", storage="files", allow_stop=True, **options)["changed"]
 
 
 def test_a_partner_that_ha_ignores_keeps_nobody_from_its_node() -> None:

@@ -51,7 +51,7 @@ IO_URING = Kind(
     Severity.BLOCK,
     "set aio=native (or aio=threads with a cache) for the disk and restart the VM, or move it while the VM is stopped",
 )
-CLOUDINIT = Kind("disk-cloudinit-running", Severity.BLOCK, "keep the source (delete: false), or shut the VM down first")
+CLOUDINIT = Kind("disk-cloudinit-running", Severity.BLOCK, "shut the VM down first, or move only the other disks")
 CLOUDINIT_LATER = Kind("disk-cloudinit", Severity.INFO, "nothing to do")
 SAME = Kind("disk-same-storage", Severity.INFO, "remove the other ID when nothing uses it any more")
 BASE = Kind(
@@ -299,7 +299,8 @@ def check_live_disk_move(move: DiskMove) -> Iterator[Finding]:
     """Report disks that cannot move while the VM runs: cloud-init, TPM, EFI and io_uring drives."""
     disk, guest = move.disk, move.guest
     if disk.kind is DiskKind.CLOUDINIT:
-        kind = CLOUDINIT if move.running and move.delete else CLOUDINIT_LATER
+        # Proxmox VE deletes the old drive also without ``delete``, and takes the move back if it cannot.
+        kind = CLOUDINIT if move.running else CLOUDINIT_LATER
         state = f"is the cloud-init drive of {guest.label}" + (", which is running" if move.running else "")
         # A file can be deleted while it is open. The VM then reads it until its next start.
         is_file = kind is CLOUDINIT and move.source is not None and move.source.can.files

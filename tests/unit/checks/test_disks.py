@@ -164,8 +164,8 @@ CASES: dict[str, tuple[str, DiskMove, DiskMove]] = {
     ),
     "cloud-init in use": (
         "disk-cloudinit-running",
-        move(CLOUDINIT, running=True, delete=True),
         move(CLOUDINIT, running=True),
+        move(CLOUDINIT, delete=True),
     ),
     "cloud-init is made anew": ("disk-cloudinit", move(CLOUDINIT), move()),
     "a template with clones": (

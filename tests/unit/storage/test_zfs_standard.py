@@ -212,10 +212,10 @@ def test_to_another_id_of_the_dataset_nothing_is_copied_and_nothing_holds_the_di
     assert (move["bytes"], move["stop"]) == (0, True)
 
 
-def test_a_source_that_is_still_in_use_is_kept() -> None:
-    drive = DiskOn(WEB, "ide2", "old", 4 * 2**20, 4 * 2**20, keeps_source=True)
+def test_a_drive_that_the_vm_keeps_open_needs_a_shutdown() -> None:
+    drive = DiskOn(WEB, "ide2", "old", 4 * 2**20, 4 * 2**20, only_offline=True)
     (move,) = audit_zfs_storages([standard(row())], [stray("old", "other", "pve1")], [drive]).moves
-    assert move["delete"] is False
+    assert (move["stop"], move["delete"]) == (True, True)
 
 
 def test_the_plan_proves_that_all_of_it_fits() -> None:

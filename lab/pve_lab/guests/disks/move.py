@@ -82,10 +82,22 @@ class DiskMove(Steps):
             yield self.engine.sleep(SLOW_FREE)
             try:
                 strike(self.cluster, self.task, "cleanup")
-                free(self.cluster, old, self.node.name)
+                self._free_source(found.drive)
             except Die as complaint:
                 # Only a warning of Perl's: the task ends as OK, and the volume belongs to nobody.
                 self.task.log(complaint.reason)
+
+    def _free_source(self, drive: Drive) -> None:
+        """:raises Die: also if it is a cloud-init drive on a block device, which the running VM still has open."""
+        storage, _colon, name = drive.volid.partition(":")
+        if drive.cloudinit and self.process is not None and not has_files(self.cluster, storage):
+            values = self.cluster.storages.definition(storage)
+            if values.type == "zfspool":
+                raise Die(f"zfs error: cannot destroy '{values.values['pool']}/{name}': dataset is busy")
+            if values.type in ("lvm", "lvmthin"):
+                volume = f"{values.values['vgname']}/{name}"
+                raise Die(f"lvremove '{volume}' error:   Logical volume {volume} in use.")
+        free(self.cluster, drive.volid, self.node.name)
 
     def _tell(self, line: str) -> None:
         """Log what only qemu-server 9.1.7 and later say of a move."""
@@ -131,7 +143,11 @@ class DiskMove(Steps):
         if not UNUSED.match(move.disk):
             options["size"] = format_size(target.size)
         config.current[move.disk] = Drive(move.disk, new, options).print()
-        if not move.delete:
+        if not move.delete and drive.cloudinit:
+            # QemuConfig.pm:add_unused_volume
+            self.task.log(f"found unused cloudinit disk '{drive.volid}', removing it")
+            self._free_source(drive)
+        elif not move.delete:
             key = add_unused(config, drive.volid)
             self._tell(f"adding source volume '{drive.volid}' as '{key}' to config")
         cluster.write_config(self.node, entry, config)

@@ -223,8 +223,7 @@ def _read_stray_disks(
                     size=size,
                     bytes=used.get((guest.node, dataset)) or size,
                     stays=_reason_disk_stays(config, disk),
-                    # A running VM keeps its cloud-init drive open; move_disk then creates another one.
-                    keeps_source=disk.kind is DiskKind.CLOUDINIT and guest.running,
+                    only_offline=disk.kind in (DiskKind.TPMSTATE, DiskKind.CLOUDINIT),
                 )
             )
     return disks

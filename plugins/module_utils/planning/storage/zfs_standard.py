@@ -76,7 +76,7 @@ class DiskOn:
     ``bytes`` is what the disk really uses, or its size if that is unknown.
 
     :ivar stays: why ``move_disk`` cannot move it; empty if it can.
-    :ivar keeps_source: whether the source volume has to be kept after the move, because it cannot be deleted yet.
+    :ivar only_offline: whether it cannot move while its VM runs.
     """
 
     guest: Guest
@@ -85,7 +85,7 @@ class DiskOn:
     size: int
     bytes: int
     stays: str = ""
-    keeps_source: bool = False
+    only_offline: bool = False
 
 
 @dataclass(slots=True)
@@ -372,8 +372,8 @@ def _plan_disk_moves(
                 "storage": storage,
                 "size": disk.size,
                 "bytes": copied,
-                "stop": guest.running and (guest.type == "lxc" or same or disk.disk == "tpmstate0"),
-                "delete": not disk.keeps_source,
+                "stop": guest.running and (guest.type == "lxc" or same or disk.only_offline),
+                "delete": True,
             }
         )
     if result.moves:
