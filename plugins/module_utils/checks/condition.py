@@ -41,7 +41,8 @@ def check_halted_vms(scope: Scope) -> Iterator[Finding]:
         if guest.status != IO_ERROR:
             continue
         config = scope.state.config(guest.vmid)
-        storages = sorted({disk.storage for disk in config.disks if disk.storage and disk.attached}) if config else []
+        disks = config.disks if config else ()
+        storages = sorted({disk.storage for disk in disks if disk.storage and disk.attached})
         named = f" ({', '.join(storages)})" if storages else ""
         yield HALTED.found(
             f"{guest.label} on {guest.node} is halted, because a disk was full or has failed (io-error)",

@@ -327,8 +327,10 @@ def check_replica_storages(
     """
     node, facts = state.node(target), zfs.get(target)
     config = state.config(guest.vmid)
-    # A run also sends the volumes that only snapshots name.
-    disks = [disk for disk in config.all_disks if config.replicates(disk)] if config is not None else []
+    disks = []
+    if config is not None:
+        # A run also sends the volumes that only snapshots name.
+        disks = [disk for disk in config.all_disks if config.replicates(disk)]
     used = {disk.storage for disk in disks if dataset_of(state, disk.volid)}
     for storage in (item for item in state.storages if item.id in used):
         name, pool = storage.id, storage.where or storage.id

@@ -116,7 +116,8 @@ def settle_thin_space(
     sources = {guest.node for guest in filter(None, map(state.guest, moved))}
     pools = _thin_pools(state, sources.union(moved.values()))
     used = _read_used(session, pools)
-    for guest, disks in filled.items() if request.trim else ():
+    to_trim = filled if request.trim else {}
+    for guest, disks in to_trim.items():
         keep_alive()
         if why := _trim(session, state, guest, moved[guest.vmid], disks):
             space.not_trimmed.append(f"{guest.label} was not trimmed: {why}.")

@@ -287,7 +287,8 @@ def _plan_snapshot_ids(session: Session, decision: DiskDecision, work: DiskWork)
         others_stay = any(disk.storage == old and disk.key not in renamed for disk in decision.config.disks)
         # Otherwise the saved memory, and disks that only snapshots have, go along.
         is_partial = others_stay or moves[0].target.type != ZFS
-        only = [move.disk.volid.partition(":")[2] for move in moves] if is_partial else []
+        names = [move.disk.volid.partition(":")[2] for move in moves]
+        only = names if is_partial else []
         rewrites.append(plan_rewrite(session, work.guest, places, old=old, new=request.storage, only=only))
     work.afterwards = lambda: [rewrite() for rewrite in rewrites]
     decision.moves = [replace(move, snapshots=()) if move.renamed else move for move in decision.moves]

@@ -358,8 +358,9 @@ def _drain(
         running = {
             row["vmid"] for row in result["left"] if row["fate"] == Fate.STOP.value and row.get("status") != "stopped"
         }
-        here = (guest.vmid for guest in run.task.resources().guests if guest.node == name) if running else ()
-        progress.nodes[name].staying = frozenset(running.intersection(here))
+        if running:
+            running &= {guest.vmid for guest in run.task.resources().guests if guest.node == name}
+        progress.nodes[name].staying = frozenset(running)
     for guest in result["stopped"]:
         run.say(label_of(guest), "is shut down until its node is back", "yellow")
     return result

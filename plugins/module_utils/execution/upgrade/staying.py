@@ -37,9 +37,9 @@ def may_run_on(run: UpgradeRun, names: Sequence[str]) -> bool:
 def guests_of(run: UpgradeRun, name: str) -> list[Guest]:
     """Return the guests that stay on the node, and are still there."""
     vmids = run.progress.nodes[name].staying
-    return (
-        [guest for guest in run.task.resources().guests if guest.vmid in vmids and guest.node == name] if vmids else []
-    )
+    if not vmids:
+        return []
+    return [guest for guest in run.task.resources().guests if guest.vmid in vmids and guest.node == name]
 
 
 def delays_maintenance(run: UpgradeRun, name: str) -> bool:

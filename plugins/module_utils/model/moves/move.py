@@ -44,9 +44,10 @@ def changes_by_move(
     state: ClusterState, guest: Guest, discs: Mapping[str, str], storage_map: Mapping[str, str], mode: Mode
 ) -> GuestChanges:
     """Return how a guest is before a move that takes out these discs and changes these storages."""
-    config = state.config(guest.vmid) if storage_map else None
+    config = state.config(guest.vmid)
+    mapped_disks = config.disks if config is not None and storage_map else ()
     storages = {}
-    for disk in config.disks if config is not None else ():
+    for disk in mapped_disks:
         storage = state.storage(disk.storage or "")
         if storage is not None and not storage.shared and disk.kind is not DiskKind.CDROM:
             storages[disk.key] = storage.id

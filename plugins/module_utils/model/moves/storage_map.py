@@ -32,7 +32,9 @@ def storage_map_for(
     if config is None or not (before or same_pool):
         return given
     found = _map_back(state, config, target, before) | dict(given)
-    for storage in _local_storages(state, config) if same_pool else ():
+    if not same_pool:
+        return found
+    for storage in _local_storages(state, config):
         wanted = state.storage(found.get(storage.id, found.get("", storage.id)))
         if wanted is None or wanted.on(target):
             continue
