@@ -17,7 +17,7 @@
 #   storage: the storage to empty
 #   targets (all other storages): target storages, best first (list)
 #   exclude: guests whose disks stay: IDs, ranges or names, or conditions such as tags=gpu (list)
-#   parallel (2): how many guests to move at the same time
+#   parallel (2): how many guests have their disks moved at the same time
 #   bwlimit: limit of each move, such as 100M
 #   start_until: time of day after which no new move starts
 #   allow_stop (false): restart containers to move their volumes

@@ -30,7 +30,8 @@
 #   node_host (the host with the name of the node): inventory host for maintenance mode, used if no API host runs
 #     pve-manager 9.2.33 or newer
 #   accept: IDs of findings to accept
-#   before_drain, after_drain: task files to run before the first guest leaves a node, and when its guests run again
+#   before_drain: task file to run before the first guest leaves a node
+#   after_drain: task file to run when the guests of a node run again
 #   report: a file, .html, .md or .json
 #   journal: journal file
 #   state (drained): returned brings the guests back after the work on the node, restored only starts those that were

@@ -50,7 +50,8 @@
 #     for its lines with that word
 #   node_hosts: inventory host of each node, if it is not found by its name or address
 #   before, after: task files to run before and after the upgrade of each node
-#   before_drain, after_drain: task files to run before the first guest leaves a node, and when its guests run again
+#   before_drain: task file to run before the first guest leaves a node
+#   after_drain: task file to run when the guests of a node run again
 #   plan_report: report file for the plan
 #   report: files for the final report, .html, .md or .json
 #   pve_notify_url: webhook for a message at the end (Slack, Mattermost, Gotify, ntfy and others)

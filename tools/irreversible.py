@@ -14,6 +14,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from tools.area import CHECKOUT
+from tools.contents import INTERNAL
 from tools.privileges import table
 
 PAGE = CHECKOUT / "docs" / "docsite" / "rst" / "security.rst"
@@ -368,9 +369,15 @@ def listed() -> list[str]:
     return [f"{where} {sign}" for where, *signs in places for sign in signs]
 
 
+def _listed(module: str) -> str:
+    """Return the name of a module as the table shows it."""
+    source = (CHECKOUT / "plugins" / "modules" / f"{module}.py").read_text(encoding="utf-8")
+    return f"``{module}`` (internal)" if f"short_description: {INTERNAL}" in source else f"``{module}``"
+
+
 def page() -> str:
     """Return the text that the page must have."""
-    rows = [(step.what, ", ".join(f"``{name}``" for name in step.by.split()), step.proof) for step in STEPS.values()]
+    rows = [(step.what, ", ".join(map(_listed, step.by.split())), step.proof) for step in STEPS.values()]
     section = re.compile(r"security\.irreversible:\n.*?(\.\. list-table::\n.*?\n\n)(?=\S)", re.DOTALL)
     text = PAGE.read_text(encoding="utf-8")
     found = section.search(text)

@@ -227,7 +227,7 @@ argument_specs:
         type: str
         default: ""
       rolling_upgrade_before:
-        description: File of tasks to run when C(rolling_upgrade_node) is empty, before it is upgraded.
+        description: File of tasks to run when C(rolling_upgrade_node) is drained, before it is upgraded. Guests that stay may still run.
         type: str
         default: ""
       rolling_upgrade_after:
