@@ -19,12 +19,12 @@ PAIRS   ?= 3.11 core 3.12 core-2.20 3.12 core 3.13 core 3.13 core-2.22
 ENTER = @PYTHON='$(PYTHON)' sh tools/enter.sh
 ACCEPTANCE = env ACCEPTANCE_INVENTORY="$(INVENTORY)" ACCEPTANCE_COLLECTIONS="$(COLLECTIONS)" ACCEPTANCE_WITHOUT_ZFS="$(WITHOUT_ZFS)"
 
-.PHONY: help demo lab acceptance acceptance-bench bench mutants test test-all test-rest oldest matrix lint unit integration real zfs sanity molecule docs picture package format pins clean
+.PHONY: help demo lab acceptance acceptance-bench bench mutants test test-all test-rest oldest matrix lint unit lint-ansible integration real zfs sanity molecule docs picture package format pins clean
 
 help:  ## list the targets
 	@echo "make demo      show the upgrade of a simulated cluster with five nodes"
 	@echo "make lab       run a simulated cluster   CLUSTER=$(CLUSTER) PORT=$(PORT) SPEED=$(SPEED)"
-	@echo "make test      run linters, types, unit tests and the main path of each feature"
+	@echo "make test      run quick linters, types, unit tests and the main path of each feature"
 	@echo "make test-all  run make test, and then all other tests (make test-rest)"
 	@echo "make acceptance        run each playbook on the lab, or on a test cluster   INVENTORY=test-cluster.yml"
 	@echo "make acceptance-bench  compare drains with the tools of Proxmox VE   INVENTORY=test-cluster.yml"
@@ -34,7 +34,7 @@ help:  ## list the targets
 	@echo "make mutants   change each guard of an irreversible step, and expect a test to fail   FILES=recovery"
 	@echo "make docs      build the documentation as HTML in build/docs"
 	@echo "make lint | unit   run a part of make test"
-	@echo "make integration | real | zfs | sanity | molecule | package   run a part of make test-rest"
+	@echo "make lint-ansible | integration | real | zfs | sanity | molecule | package   run a part of make test-rest"
 	@echo "make picture   record the picture of the README from the demo (15 minutes)"
 	@echo "make format    format the code and fix what ruff can fix"
 	@echo "make pins      update the exact versions in requirements/"
@@ -64,7 +64,7 @@ test:
 	$(ENTER) dev python -m tools.check lint unit
 
 test-rest:
-	$(ENTER) dev python -m tools.check integration acceptance real zfs sanity molecule package
+	$(ENTER) dev python -m tools.check lint-ansible integration acceptance real zfs sanity molecule package
 
 test-all:
 	$(ENTER) dev python -m tools.check
@@ -76,7 +76,7 @@ oldest:
 matrix:
 	@SANITY=yes sh tools/matrix.sh $(PAIRS)
 
-lint unit integration real zfs sanity molecule package:
+lint unit lint-ansible integration real zfs sanity molecule package:
 	$(ENTER) dev python -m tools.check $@
 
 format:

@@ -203,17 +203,18 @@ def _lint() -> Iterator[Step]:
         "mypy: lab and tools", ("mypy", "--config-file", "pyproject.toml", "-p", "tools", "-p", "pve_lab"), beside=15
     )
     yield replace(_pytest("house rules", "lint"), beside=15)
+
+
+def _lint_ansible() -> Iterator[Step]:
     yield Step(
         "antsibull-docs",
         ("antsibull-docs", "lint-collection-docs", "--plugin-docs", "--validate-collection-refs=self", "."),
         environment=_in_tree(),
-        beside=20,
     )
     yield Step(
         "ansible-lint",
         ("ansible-lint", "--nocolor", "--offline", "--strict", "--profile", "production"),
         environment=_in_tree(),
-        beside=90,
     )
 
 
@@ -304,6 +305,7 @@ def _package() -> Iterator[Step]:
 _STEPS: dict[str, Callable[[], Iterator[Step]]] = {
     "lint": _lint,
     "unit": _unit,
+    "lint-ansible": _lint_ansible,
     "integration": _integration,
     "acceptance": _acceptance,
     "real": _real,

@@ -78,7 +78,6 @@ def until(condition):
         time.sleep(0.2)
 
 
-@pytest.mark.main_path
 def test_one_job_empties_a_node_and_another_brings_the_guests_back(lab, job):
     status, drained = job(node="pve1", pinned="stop", exclude=102)
     assert (status, drained["running"], drained["excluded"]) == ("successful", [102], [102])

@@ -192,7 +192,7 @@ def dynamic_inventory(project: Project) -> None:
 
 SET_UPS = [
     localhost,
-    pytest.param(nodes_as_hosts, marks=pytest.mark.main_path),
+    nodes_as_hosts,
     guests_as_hosts,
     become,
     background,

@@ -36,7 +36,6 @@ def events(runner, name):
     return [event["event_data"] for event in runner.events if event["event"] == name]
 
 
-@pytest.mark.main_path
 def test_a_cancelled_upgrade_is_finished_by_a_new_job(tmp_path):
     with running_lab(CLUSTER, speed=60.0) as lab:
         (refusal,) = events(job(lab, tmp_path / "unasked"), "runner_on_failed")

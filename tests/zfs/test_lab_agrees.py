@@ -114,7 +114,7 @@ def comparable(listing):
     return sorted(found)
 
 
-@pytest.mark.parametrize("seed", [0, 5, *(pytest.param(seed, marks=pytest.mark.long) for seed in range(6, 12))])
+@pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.long) for seed in range(5, 12))])
 def test_the_lab_and_openzfs_agree(machine, seed):
     sequence, steps = Sequence(seed), []
     for number in range(1, STEPS + 1):

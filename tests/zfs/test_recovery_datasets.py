@@ -247,6 +247,7 @@ def die_and_return(zfs, *disks):
     return last, since
 
 
+@pytest.mark.long
 def test_a_thick_volume_returns_beside_its_kept_data_and_a_busy_container_waits_alone(real_pools):
     lab = cluster({100: guest(DISK | {"size": "16M"}), 200: container()}, thick=True)
     zfs = real_pools(lab)
@@ -258,6 +259,7 @@ def test_a_thick_volume_returns_beside_its_kept_data_and_a_busy_container_waits_
     assert (kept(zfs, "pve1"), zfs.get("pve1", FIRST, "refreservation")) == (last[:1], 18 * MIB)
 
 
+@pytest.mark.long
 def test_without_space_the_old_disk_keeps_its_name_and_can_still_be_discarded(real_pools):
     lab = cluster({100: guest(DISK | {"size": "16M", "used": "12M"})})
     zfs = real_pools(lab)
