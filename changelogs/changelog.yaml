@@ -809,10 +809,10 @@ releases:
     changes:
       breaking_changes:
       - Tasks in a play for nodes work on the controller, so a file that such a task
-        names, such as ``journal`` or ``secret_file``, is on the controller. Set
-        ``pve_run_on_host`` to keep it on the node.
-      - api_access playbook - only adds features. Give ``revoke=true`` to take away those
-        that a run no longer names.
+        names, such as ``journal`` or ``secret_file``, is on the controller. Set ``pve_run_on_host``
+        to keep it on the node.
+      - api_access playbook - only adds features. Give ``revoke=true`` to take away
+        those that a run no longer names.
       bugfixes:
       - A changed storage ID, and snapshots that replication brings from the original,
         raise no alarm about a replica.
@@ -957,8 +957,6 @@ releases:
       minor_changes:
       - A refusal for a missing privilege names the account and the feature, and prints
         the command that grants it.
-      - Plans have version 4, and saved states of the lab have format 6. 1.2.0 reads
-        neither. The record in the cluster keeps format 4.
       - A warning is printed once in a run, progress reaches a pipe line by line,
         and an estimate says when its speed is assumed.
       - All commands that show a failing replication job print its cause and its cure.
@@ -967,6 +965,8 @@ releases:
         receives the data is not ``ONLINE``, and plans prefer a healthy pool. With
         a token that lacks ``Sys.Audit`` on ``/``, the health is unknown and nothing
         changes.
+      - Plans have version 4, and saved states of the lab have format 6. 1.2.0 reads
+        neither. The record in the cluster keeps format 4.
       - Roles work once for each cluster in a play with several hosts. The other hosts
         get the result, or fail with it.
       - Tasks work on the controller also in plays for nodes or guests, and with ``become``,
@@ -1110,3 +1110,191 @@ releases:
       name: role_turn
       namespace: ''
     release_date: '2026-12-29'
+  1.4.0:
+    changes:
+      bugfixes:
+      - A container under HA is not shut down for a move while SSH to the target is
+        known to fail (``ssh-fails``).
+      - A guest that is off after it has worked for two minutes on its target no longer
+        counts as killed by its move. It is named in a warning, and drains and upgrades
+        go on.
+      - A move to a replica is refused if its pool is full, and warned of if the pool
+        lacks its headroom.
+      - A node whose ``pve-ha-lrm`` has stopped gets no guests of HA (``ha-node-state``),
+        and is no longer said to have a wrong clock.
+      - A qcow2 volume on local LVM is refused for each offline move, also to a directory.
+        The remedy no longer names a storage of the same type.
+      - EFI disks, which stay thin, no longer get the warning ``thin-lost``.
+      - Messages no longer ask for privileges when a list of volumes has only failed,
+        nor call ``max_down`` a placement rule.
+      - Two answers that are lost at the same time no longer make the checks give
+        up a healthy node.
+      - audit, drain_storage - up to 1.3.0, the disk of a guest that was created during
+        the run could be called left over, with the command that deletes it.
+      - audit, recover_node - the advice for a missing disk names the unused disks
+        of the guest, which a restore can delete.
+      - checks - replication is no longer advised for guests that are not on ZFS.
+      - cluster_ready - a replica that lacks a disk is a problem, although its job
+        works.
+      - drain, rolling_upgrade - a guest that is off and cannot move no longer blocks
+        its node.
+      - drain, rolling_upgrade - a return or ``homing`` gives disks the storages that
+        they had before ``target_storage``.
+      - drain, rolling_upgrade - guests that cannot move are shut down and started
+        in the order of ``startup``.
+      - failover_drill, migrate, drain, rolling_upgrade - of several replicas, one
+        that lacks a disk is only chosen last.
+      - migrate, drain, rolling_upgrade - up to 1.3.0, a move could delete a local
+        disk that another guest uses. That is refused now (``volume-in-use``).
+      - migrate, drain, rolling_upgrade, remote_migrate - a live move to LVM-thin
+        counts with the full size of its disks, also with ``discard=on``. In 1.3.0
+        such a move could fill the pool, which halts the other VMs on it. Plans no
+        longer count on space that a thin disk never took when its guest returns,
+        and no longer advise ``accept=no-storage`` for such disks.
+      - migrate, move_disk - with a home folder on NFS, forks deleted each other's
+        claims, and could break ``max_down``.
+      - move_disk - snapshots get the new storage ID with their disk. Up to 1.3.0
+        they kept the old one, and replication failed. That needs SSH to the node,
+        or accepting ``disk-snapshots-stay``.
+      - move_disk - with ``delete``, ``old_disks`` names the sources that earlier
+        moves have kept.
+      - move_disk, drain_storage - up to 1.3.0, ``delete`` could destroy a disk that
+        another guest uses. That is refused now (``disk-in-use``).
+      - move_disk, drain_storage, apply - the disk of a running VM that goes from
+        ZFS, LVM or another block device to LVM-thin counts with its full size. In
+        1.3.0 this could fill the pool too.
+      - move_disk, zfs_storage role - the cloud-init drive of a running VM needs ``allow_stop``
+        unless it is a file. The advice to keep its source could not work, because
+        Proxmox VE always deletes it.
+      - node_maintenance - a long replication run no longer counts as a failure of
+        HA's moves.
+      - preflight - does not advise adding nodes to an inventory that it does not
+        use.
+      - recover_node - up to 1.3.0, a guest without its disks could be started from
+        any volume of the same name, such as an old replica. Without evidence that
+        it is the newest, ``accept_old_copy`` is needed now.
+      - recover_node, failover_info - the loss of data was too small if the dead node
+        had come back briefly.
+      - recover_node, import_vm, remote_migrate - of otherwise equal nodes, one with
+        a healthy ZFS pool is preferred.
+      - replication_audit - a line of the job's log was given as the cause when the
+        target was off.
+      - replication_job, replication_policy - a repair checks again that the guest
+        is on its node before old volumes go, and no longer renames the replica of
+        a template under those of its linked clones.
+      - replication_job, replication_policy - up to 1.3.0, a new job or a repair could
+        make Proxmox VE delete the only copy of a disk that a restored guest lacks.
+        It is refused now (``replica-stale-volume``), and ``repair`` sets that volume
+        aside.
+      - replication_job, replication_policy, recover_node, remote_migrate, import_vm,
+        failover_drill - up to 1.3.0, a replica or a disk that another guest had attached
+        could be overwritten or deleted.
+      - target_storage - only the entries that a guest needs are checked and sent.
+        A map for other guests kept every guest on its node, and ``pinned=stop`` then
+        shut them all down.
+      - zfs_storage role - ``--check`` lists the moves and shutdowns of the real run,
+        and no longer advises deleting snapshots that can stay. Writing the plan no
+        longer counts as a change.
+      major_changes:
+      - drain, rolling_upgrade - ``pinned=auto`` gives each guest the way with the
+        least downtime. It takes out a disc that the target lacks, uses the target's
+        ID of the same pool, or moves a VM with a restart. In an upgrade, a guest
+        that stays is only off while its node restarts. A return undoes these steps.
+      minor_changes:
+      - A move that has filled a pool names the pool, the VMs that QEMU has halted
+        on it (``failure.halted``), and how to resume them.
+      - Drains and upgrades read the speed of the link over SSH for their plans. All
+        playbooks that move guests take ``link_mbit``.
+      - Findings that ask for a privilege name the feature and the command that grants
+        it, also in the role ``zfs_storage``.
+      - New findings say before a guest is touched that a pool cannot take it - ``thin-metadata``,
+        ``key-not-loaded`` and ``disk-no-size``. The audit names halted VMs (``guest-halted``)
+        and thin pools that are nearly full (``thin-pool-full``). Snapshots have schema
+        5.
+      - Plans warn if long copies share corosync's only link while HA is armed, and
+        name a ``bwlimit`` (``corosync-flooded``).
+      - The acceptance suite runs on a cluster without ZFS, and compares the space
+        that is predicted for moves on LVM-thin with ``lvs``. It uses thin pools of
+        its own. The lab has ``vgs``, ``lvcreate`` and ``lvremove`` for them. It also
+        tries each way of ``pinned=auto``.
+      - The manual is a third shorter. Its first pages show the installer's cluster,
+        and "Make your guests movable" is new.
+      - api_access - the feature ``eject`` is new, and is a part of ``everyday``.
+      - api_access - the feature ``servers``, which is part of ``everyday``, lets
+        a drain ask VMs for their addresses.
+      - audit, preflight - the output fits the terminal. Guests that cannot leave
+        are grouped by their cure, the one that frees most first, and a reason that
+        holds for several guests is printed once. A pool with another ID on each node
+        is named (``storage-per-node``).
+      - checks - ``replica-fuse`` warns that replication can hang a container with
+        FUSE.
+      - checks - if a container can only change its type of storage by way of another
+        one, ``format-mismatch`` names that way.
+      - cluster_info - each entry of ``unknown`` has a ``cause``.
+      - drain, rolling_upgrade - the plan gives the expected outage of each guest
+        and their sum, and the report gives the real ones.
+      - drain, rolling_upgrade, migrate, move_disk, drain_storage - refuse to switch
+        off a node or a guest that serves the storage of running guests (``storage-server``).
+        In 1.3.0 those guests lost their disks meanwhile. ``failover_check`` and the
+        audit know such storages too.
+      - lab - simulates LVM-thin with its allocation, metadata, halted VMs, linked
+        clones with plain volume IDs, ``lvs``, ``lvextend``, and the guest agent's
+        ``fstrim``. Its state has format 7; older ones still open.
+      - migrate - ``eject`` takes out a disc that the target lacks, and ``mode=restart``
+        also moves VMs.
+      - migrate - a refusal names ``eject`` or ``mode=restart`` if they would let
+        the VM move.
+      - migrate, drain, rolling_upgrade, apply - the new option ``trim`` asks the
+        guest agent to trim a VM whose live move has filled its disks on LVM-thin,
+        and reports what that has freed. Without it, the result says what the moves
+        have cost (``thin_space``). ``api_access`` has the feature ``trim`` for it.
+      - move_disk - with ``allow_stop``, a VM is shut down for a disk that cannot
+        move while it runs, such as a TPM state. Its other disks move first.
+      - plans have format 5. A record in the cluster has format 5 while it owes a
+        disc or a storage ID, or is of an upgrade with ``pinned=auto``. Older releases
+        refuse such work, and still finish all other.
+      - playbooks - each notification begins with ``Failed`` and the reason, or with
+        ``OK``. Playbooks that stop early send one too.
+      - zfs_storage role - ``zfs_storage_move_disks`` moves the disks and removes
+        other IDs of a dataset. Shutdowns need ``zfs_storage_allow_stop``.
+      release_summary: 'Update from 1.3.0, which could harm data in these ways:
+
+
+        - A live move to LVM-thin could fill the pool, which halts the other VMs on
+        it.
+
+        - ``move_disk`` with ``delete``, and a migration, could destroy a disk that
+        another guest uses.
+
+        - The repair of a replica could make Proxmox VE delete the only copy of another
+        disk.
+
+        - ``recover_node`` could start a guest from an old volume that only had the
+        right name.
+
+        - The audit could advise deleting the disk of a guest that was created while
+        it ran.
+
+        - An upgrade could restart a node or a guest that serves the storage of running
+        guests.
+
+
+        With ``pinned=auto``, drains and upgrades now move each guest in the way with
+        the least downtime. The role ``zfs_storage``
+
+        finishes its job, and the manual is a third shorter.
+
+        '
+    fragments:
+    - acceptance-on-lvm-thin.yml
+    - least-downtime.yml
+    - manual.yml
+    - missed-failures.yml
+    - one-grade.yml
+    - servers-and-link.yml
+    - storage-ids.yml
+    - summary.yml
+    - thin-pools.yml
+    - true-alarms.yml
+    - volume-gate.yml
+    release_date: '2026-12-30'

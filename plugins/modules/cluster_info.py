@@ -90,12 +90,13 @@ unknown:
     - What could not be read. An empty list or a V(null) value of a part listed here means unknown.
     - C(part) is as in O(subset), or a field of it. C(node) and C(vmid) are set if only one node or guest is affected.
       One of C(privileges) on C(path) is enough to read it.
+    - C(cause) is V(denied), V(silent), V(no-state), V(slow-storage), V(error) or V(other).
   returned: success
   type: list
   elements: dict
   sample:
     [{part: node_facts.packages, why: Sys.Audit on /nodes/pve1 is missing., node: pve1, vmid: null, path: /nodes/pve1,
-    privileges: [Sys.Audit]}]
+    privileges: [Sys.Audit], cause: denied}]
 nodes:
   description:
     - The nodes, sorted by name, with memory in bytes and C(maxcpu) threads. C(status) is V(online), V(offline) or

@@ -22,6 +22,7 @@ from pathlib import Path
 from tests.integration.harness import Lab
 from tests.releases.stored import FOLDER, HERE
 from tests.releases.surface import lab_package
+from tools.area import CHECKOUT
 
 SPEED = 15
 DRAIN = "pve.mobility.evacuate_node -e node=pve1 -e pinned=stop -e parallel=1"
@@ -35,6 +36,7 @@ SCENES = {
     "drain-finished": (DRAIN, None),
     "drain-moving": (DRAIN, "/migrate .*/migrate"),
     "drain-stopping": (DRAIN, "/120/status/shutdown"),
+    "auto-finished": ("pve.mobility.evacuate_node -e node=pve1 -e pinned=auto", None),
     "upgrade-emptied": (UPGRADE + " -e before={folder}/before.yml", "hook"),
     "upgrade-installing": (UPGRADE, "installing on pve1"),
     "upgrade-before-restart": (UPGRADE, "restarting pve1"),
@@ -59,7 +61,11 @@ SCENES = {
     "disk-stopping": ("pve.mobility.move_disk -e guest=dns -e storage=tank -e allow_stop=true", "/200/status/shutdown"),
 }
 """The arguments of ansible-playbook, and after which writes to the API it is killed (see ``_written``)."""
-CLUSTERS = {"remote": "two-clusters", **dict.fromkeys(("exported", "offsite", "apply"), HERE / "drifted.yml")}
+CLUSTERS = {
+    "remote": "two-clusters",
+    "auto": CHECKOUT / "docs" / "labs" / "installer.yml",
+    **dict.fromkeys(("exported", "offsite", "apply"), HERE / "drifted.yml"),
+}
 """By the first word of the scene. The others use ``cluster.yml``."""
 TASKS = {
     "wanted.yml": """
