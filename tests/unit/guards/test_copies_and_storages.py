@@ -114,6 +114,23 @@ def test_a_guest_is_only_shut_down_if_that_is_needed_and_allowed(kind, renamed, 
             shutdown.plan_shutdown(None, disk_work(kind, renamed, allow_stop=False), Mock(), TaskList())
 
 
+@pytest.mark.parametrize("noted", [True, False])
+def test_a_vm_that_is_off_is_only_started_if_a_move_may_have_shut_it_down(noted, monkeypatch):
+    monkeypatch.setattr(shutdown.read, "is_running", lambda *_given: False)
+    monkeypatch.setattr(shutdown, "was_stopped_by_earlier_run", lambda *_given, unmoved: True)
+    monkeypatch.setattr(shutdown, "has_shutdown_note", lambda *_given: noted)
+    work = disk_work(renamed=False)
+    work.steps[0].offline = True
+    shutdown.plan_shutdown(None, work, Mock(disks=()), TaskList())
+    assert (work.restart, work.steps[0].offline) == (noted, False)
+
+
+def test_a_vm_that_may_not_be_shut_down_costs_no_request(monkeypatch):
+    monkeypatch.setattr(shutdown.read, "is_running", Mock())
+    shutdown.plan_shutdown(None, disk_work(renamed=False, allow_stop=False), Mock(), TaskList())
+    shutdown.read.is_running.assert_not_called()
+
+
 def test_no_more_guests_are_shut_down_than_max_down_allows():
     guests = [Guest(vmid, "qemu", "pve1", status="running", tags=("dns",)) for vmid in (100, 101)]
     policy = SimpleNamespace(max_down={"dns": 1}, failing=frozenset())

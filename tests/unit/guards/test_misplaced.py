@@ -72,6 +72,13 @@ REPLICA = Holder(node="pve2", datasets=(CLEAN,), is_target=True)
         ([Holder(node="pve1", ran_at=50)], {"traces": Traces(last_start=51), "returned": "pve1"}, "last started at"),
         ([Holder(node="pve1"), Holder(node="pve2", ran_at=50)], {"traces": Traces(last_start=50)}, "pve2"),
         ([replace(REPLICA, ran_at=50)], {"traces": Traces(last_start=50)}, "only has a copy"),
+        ([replace(REPLICA, ran_at=50)], {"traces": Traces(last_start=50), "returned": "pve2"}, "pve2"),
+        ([replace(REPLICA, ran_at=50, is_target=False)], {"traces": Traces(last_start=50)}, "pve2"),
+        (
+            [Holder(node="pve1", datasets=(CLEAN, replace(LATER, snapshots=LATER.snapshots[1:])))],
+            {"policy": OLD_COPY},
+            "from different times",
+        ),
         ([replace(REPLICA, is_target=False)], {}, "only has a copy"),
         ([replace(REPLICA, is_target=False)], {"policy": OLD_COPY}, "pve2"),
         ([REPLICA], {"returned": "pve2", "traces": Traces(replicated=False)}, "only has a copy"),
@@ -86,6 +93,11 @@ REPLICA = Holder(node="pve2", datasets=(CLEAN,), is_target=True)
 def test_a_guest_only_goes_to_its_newest_disks_unless_a_copy_is_accepted(holders, given, expected):
     plan = choose_holder(ITEM, holders, **{"returned": "pve3", "offline": [], "policy": RescuePolicy()} | given)
     assert plan.target == expected if " " not in expected and "=" not in expected else expected in plan.problem
+
+
+def test_an_accepted_original_keeps_the_data_that_it_wrote_after_its_last_copy():
+    plan = choose_holder(ITEM, [ORIGINAL], returned="pve3", offline=[], policy=OLD_COPY, traces=Traces(last_start=1001))
+    assert (plan.target, plan.snapshot, plan.steps) == ("pve1", None, ())
 
 
 @pytest.mark.parametrize(

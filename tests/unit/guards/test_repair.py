@@ -95,6 +95,12 @@ def test_a_base_stays_under_the_replicas_of_its_linked_clones():
     assert Dataset("tank/vm-100-disk-0", (snapshot,)).linked_clones == []
 
 
+def test_a_volume_with_linked_clones_refuses_the_repair(monkeypatch):
+    monkeypatch.setattr(Dataset, "linked_clones", [Dataset("tank/vm-101-disk-0")])
+    repair = planned()
+    assert (bool(repair.refusal), repair.old) == (True, ())
+
+
 @pytest.mark.parametrize(("job", "kept"), [("100-0", True), ("100-1", False)])
 def test_a_volume_that_the_next_run_would_delete_is_set_aside_also_with_discard(job, kept):
     other = Dataset("tank/vm-100-disk-1", (replace(SNAPSHOT, name=f"__replicate_{job}_900__"),))

@@ -164,6 +164,12 @@ def test_old_volumes_only_go_while_the_guest_is_still_on_its_node(answer, refuse
     assert is_refused(repair._require_as_planned, Mock(), Mock(guest=GUEST)) == refused
 
 
+def test_old_volumes_only_go_while_nothing_on_the_target_uses_them(monkeypatch):
+    monkeypatch.setattr(repair, "require_replica_unused", Mock(side_effect=Blocked("in use")))
+    monkeypatch.setattr(repair.read, "config", Mock(return_value=OWNER))
+    assert is_refused(repair._require_as_planned, Mock(), Mock(guest=GUEST))
+
+
 @pytest.mark.parametrize(
     ("age", "earlier", "reads"), [(9, "unused", 0), (9, "hidden", 0), (9, "in-use", 1), (10, "unused", 1)]
 )
