@@ -15,15 +15,17 @@ CLUSTERS = 100
 
 def measure(tiny: bool = False) -> dict[str, float]:
     commands, wrong = [], Counter()
-    for seed in range(1 if tiny else CLUSTERS):
-        newcomer = visit(seed)
-        commands.append(newcomer.commands)
-        for kind, text in newcomer.wrong:
-            wrong[kind] += 1
-            print(f"  {seed}: {kind}: {text}")
+    seeds = range(1 if tiny else CLUSTERS)
+    for seed in seeds:
+        for newcomer in visit(seed):
+            commands.append(newcomer.commands)
+            for kind, text in newcomer.wrong:
+                wrong[kind] += 1
+                print(f"  {seed}, {newcomer.node}: {kind}: {text}")
     return {
-        "newcomer_clusters": len(commands),
-        "newcomer_clusters_with_advice": sum(map(bool, commands)),
+        "newcomer_clusters": len(seeds),
+        "newcomer_nodes": len(commands),
+        "newcomer_nodes_with_advice": sum(map(bool, commands)),
         "newcomer_commands_most": max(commands),
         **{f"newcomer_{kind}": wrong[kind] for kind in _KINDS},
     }

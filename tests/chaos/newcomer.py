@@ -7,6 +7,7 @@ from __future__ import annotations
 import itertools
 import random
 import re
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 
 from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import deserialize_snapshot
@@ -88,12 +89,13 @@ def _leaving(plan: dict) -> set[int]:
     return {move["guest"] for move in plan.get("moves", ())}
 
 
-def visit(seed: int) -> Newcomer:
-    """Let a newcomer empty one node of a random cluster."""
-    dice, cluster = random.Random(seed), draw(seed)
-    lab = Lab.from_dict(cluster)
-    lab.advance(240)
-    newcomer = Newcomer(lab, dice.choice(list(lab.cluster.nodes)), shells=dice.random() < 0.5)
-    with scratch():
-        newcomer.empty_node(dice)
-    return newcomer
+def visit(seed: int) -> Iterator[Newcomer]:
+    """Let a newcomer empty each node of a random cluster, each time from the cluster as it was drawn."""
+    dice = random.Random(seed)
+    for node in Lab.from_dict(draw(seed)).cluster.nodes:
+        lab = Lab.from_dict(draw(seed))
+        lab.advance(240)
+        newcomer = Newcomer(lab, node, shells=dice.random() < 0.5)
+        with scratch():
+            newcomer.empty_node(dice)
+        yield newcomer

@@ -9,6 +9,6 @@ import pytest
 from tests.chaos.newcomer import visit
 
 
-@pytest.mark.parametrize("seed", range(5))
-def test_printed_advice_empties_the_node(seed):
-    assert visit(seed).wrong == []
+@pytest.mark.parametrize("seed", range(2))
+def test_printed_advice_empties_each_node(seed):
+    assert [wrong for newcomer in visit(seed) for wrong in newcomer.wrong] == []
