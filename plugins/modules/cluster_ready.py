@@ -143,6 +143,7 @@ from typing import Any
 from ..module_utils.argument_spec import spec
 from ..module_utils.execution.node.ready import CHECKS, from_options
 from ..module_utils.execution.node.ready import run as look
+from ..module_utils.execution.replication.incomplete import incomplete_replicas
 from ..module_utils.surface import Call, main, read_only_module
 
 SPEC = spec(
@@ -159,7 +160,7 @@ SPEC = spec(
 
 @read_only_module
 def work(call: Call) -> dict[str, Any]:
-    return look(call.session, from_options(call.params))
+    return look(call.session, from_options(call.params), judge_replicas=incomplete_replicas)
 
 
 if __name__ == "__main__":

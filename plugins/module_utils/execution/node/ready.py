@@ -10,7 +10,7 @@ replicated guest, and a few for each node.
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -22,6 +22,7 @@ from ...api.task_list import (
     BACKUP,
     cluster_tasks,
 )
+from ...checks.finding import Finding
 from ...common.grouped import group_by_key
 from ...common.ignoring import log_ignored
 from ...common.propstring import natural_sort_key, parse_bool
@@ -36,7 +37,6 @@ from ..rights import read_rights, require_privileges
 from .ceph import WAIT, Objection, read_ceph
 from .host import Host
 from .quorum import has_quorum, quorum_losses
-from .replicas import incomplete_replicas
 
 POLL = 5.0
 CHECKS = ("quorum", "fencing", "nodes", "replication", "backups", "ceph", "groups")
@@ -50,6 +50,8 @@ SERVICES = frozenset(
 """The services without any of which a node is not back. A standalone node has no corosync: its unit's state says so."""
 LATE = 900.0
 """Seconds by which a replication run may be late while no other runs on its node."""
+JudgeReplicas = Callable[[Session, Collection[str]], Iterable[Finding]]
+"""Returns what is wrong with the replicas on some nodes."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,7 +67,6 @@ class ReadyRequest:
     :ivar ignored: names of ``NODE_CHECKS``, and results of :func:`faults_of`.
     :ivar spare: nodes that the user keeps off.
     :ivar first_runs: whether the first run of a replication job has to end. A restart would make it begin again.
-    :ivar copies: whether the replicas themselves are judged too, once nothing else is wrong.
     :ivar accept_option: how the user accepts a check, for remedies.
     """
 
@@ -80,7 +81,6 @@ class ReadyRequest:
     ignored: frozenset[str] = frozenset()
     spare: frozenset[str] = frozenset()
     first_runs: bool = False
-    copies: bool = True
     accept_option: str = "accept"
 
 
@@ -167,10 +167,13 @@ def from_options(options: Mapping[str, Any]) -> ReadyRequest:
     )
 
 
-def run(session: Session, wanted: ReadyRequest, host: Host | None = None) -> dict[str, Any]:
+def run(
+    session: Session, wanted: ReadyRequest, host: Host | None = None, judge_replicas: JudgeReplicas | None = None
+) -> dict[str, Any]:
     """Check that the cluster is ready, waiting up to the timeout, and return the module's result.
 
     :param host: any node, on whose shell Ceph is asked about all daemons together.
+    :param judge_replicas: it is asked once nothing else is wrong. An upgrade leaves that to the drain of each node.
     :raises Blocked: the cluster is not ready, and there is no ``timeout``.
     :raises TimedOut: the cluster is still not ready when the time is up.
     """
@@ -180,7 +183,7 @@ def run(session: Session, wanted: ReadyRequest, host: Host | None = None) -> dic
 
     def is_ready() -> bool:
         nonlocal seen
-        seen = _check_cluster(session, wanted, host)
+        seen = _check_cluster(session, wanted, host, judge_replicas)
         return not seen.problems
 
     def describe_wait() -> str:
@@ -272,7 +275,9 @@ def _not_ready_error(wanted: ReadyRequest, seen: ClusterStatus, seconds: float) 
 # ---------------------------------------------------------------- looking
 
 
-def _check_cluster(session: Session, wanted: ReadyRequest, host: Host | None) -> ClusterStatus:
+def _check_cluster(
+    session: Session, wanted: ReadyRequest, host: Host | None, judge_replicas: JudgeReplicas | None
+) -> ClusterStatus:
     """Run all wanted checks once, and return what they have found."""
     seen = ClusterStatus()
     try:
@@ -303,8 +308,8 @@ def _check_cluster(session: Session, wanted: ReadyRequest, host: Host | None) ->
             seen.problems += _ha_group_problems(session, nodes)
     for message, remedy in _ceph_objections(session, wanted, nodes, seen, host):
         seen.problems.append(Problem("ceph", message, remedy, passes=remedy == WAIT))
-    if "replication" in wanted.checks and wanted.copies and not seen.problems:
-        seen.problems += _replica_problems(session, targets=set(online) - wanted.without)
+    if "replication" in wanted.checks and judge_replicas is not None and not seen.problems:
+        seen.problems += _replica_problems(session, judge_replicas, targets=set(online) - wanted.without)
     return seen
 
 
@@ -406,9 +411,9 @@ def _replication_problems(
                 yield problem
 
 
-def _replica_problems(session: Session, targets: Collection[str]) -> Iterator[Problem]:
+def _replica_problems(session: Session, judge_replicas: JudgeReplicas, targets: Collection[str]) -> Iterator[Problem]:
     try:
-        for found in incomplete_replicas(session, targets):
+        for found in judge_replicas(session, targets):
             yield Problem("replication", found.message, found.remedy, node=found.node)
     except ApiError as error:
         yield _unknown_problem("replication", "the state of the replicas", error)

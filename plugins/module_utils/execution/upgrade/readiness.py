@@ -44,8 +44,7 @@ def require_ready(task: UpgradeTask, checks: Sequence[str] = ready.CHECKS, **opt
     accept.append("backups")
     accept += options.get("accept", ())
     wanted = ready.from_options({**options, "checks": list(checks), "accept": accept})
-    # The drain of each node judges the replicas of its guests.
-    wanted = replace(wanted, accept_option="accept_checks", first_runs=not wanted.timeout, copies=False)
+    wanted = replace(wanted, accept_option="accept_checks", first_runs=not wanted.timeout)
     try:
         return ready.run(task.session, wanted, host=task.host)
     except ready.NotYet as refusal:

@@ -11,7 +11,7 @@ from ...api.session import Session
 from ...checks.finding import Finding
 from ...checks.replication import check_replica_complete
 from ...model.verdicts.replica import judge_replica
-from ..replication.read import read_replicas
+from .read import read_replicas
 
 
 def incomplete_replicas(session: Session, targets: Container[str]) -> Iterator[Finding]:
