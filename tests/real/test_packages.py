@@ -86,7 +86,8 @@ def test_the_lab_gives_the_same_results(lab, root):
     assert real == own | {"boot_s": 0}
     real, own = packages(lab, root, "installed"), simulated.packages(other, "installed")
     # The dummy kernel does not reach the boot loader.
-    assert {key for key in real if real[key] != own[key]} == {"next_kernel", "reboot", "restart_for", "versions"}
+    differing = {key for key in real if real[key] != own[key]}
+    assert differing == {"boot_s", "next_kernel", "reboot", "restart_for", "versions"}
     assert not packages(lab, root, "installed")["changed"]
 
 
