@@ -142,9 +142,8 @@ def test_the_cloud_init_file_of_a_running_vm_can_be_deleted_but_not_its_zvol(del
     options = {"guest": 100, "disk": "ide2", "delete": delete}
     assert severities(succeeds(lab, "move_disk", storage="tank", **options)) == {"disk-cloudinit-running": "warn"}
     assert "(disk-cloudinit-running)" in fails(lab, "move_disk", storage="files", **options)
-    assert task(lab, "move_disk", storage="files", accept=["disk-cloudinit-running"], **options | {"delete": False})[
-        "failed"
-    ]
+    forced = task(lab, "move_disk", guest=100, disk="ide2", storage="files", accept=["disk-cloudinit-running"])
+    assert forced["failure"]["kind"] == "task_failed"
     assert succeeds(lab, "move_disk", storage="files", allow_stop=True, **options)["changed"]
     assert lab.cluster.storages.volumes("tank", "pve1") == []
     assert lab.get("/nodes/pve1/qemu/100/status/current")["status"] == "running"
