@@ -19,8 +19,8 @@ from ..planning.access import AccessScope
 from .locate import read_resources
 from .rights import Rights, read_rights
 
-_MISSING = re.compile(r"Permission is missing: ([\w.]+)(?: or [\w.]+)* on (/[^\s,;]*?)\.?(?:[\s,;]|$)")
-_LACKING = re.compile(r"([A-Z]\w+\.[A-Z][\w.]+)(?: or [\w.]+)* on (/[^\s,;()]*) is missing")
+_PRIVILEGE_ON_PATH = re.compile(r"([A-Z]\w+\.[A-Z][\w.]+)(?: or [\w.]+)* on (/[^\s,;()]*?)\.?(?=[\s,;()]|$)")
+"""A privilege and a path as Proxmox VE names them, in whatever sentence."""
 _FEATURE_OF_MODULE = {"upgrade_step": "upgrade", "node_packages": "upgrade", "node_restart": "upgrade"}
 """The feature of each module that only the upgrade calls. That one feature has everything that they need."""
 
@@ -47,7 +47,7 @@ def with_grant_remedies(result: dict[str, Any], session: Session, module: str) -
     """Return a result in which the findings that ask for privileges name the feature, and the command that adds it."""
     findings = result.get("findings") or ()
     asking = [row for row in findings if isinstance(row, Mapping) and GIVE_PRIVILEGES in row.get("remedy", "")]
-    missing = list(dict.fromkeys(found for row in asking for found in _LACKING.findall(row["message"])))
+    missing = list(dict.fromkeys(found for row in asking for found in _PRIVILEGE_ON_PATH.findall(row["message"])))
     if not missing:
         return result
     with ignoring(ApiError):
@@ -65,7 +65,7 @@ def _missing_privileges(result: Mapping[str, Any]) -> list[Missing]:
     A result about several guests has them only in its message.
     """
     listed = [(row["privilege"], row["path"]) for row in result.get("failure", {}).get("missing", ())]
-    return listed or _MISSING.findall(result["msg"])
+    return listed or _PRIVILEGE_ON_PATH.findall(result["msg"])
 
 
 def _features_to_add(missing: Iterable[Missing], rights: Rights, module: str) -> list[str]:

@@ -126,7 +126,7 @@ def _plan_and_judge(state: ClusterState, node: str, policy: Policy) -> JudgedPla
             causes = [replace(found, severity=Severity.WARN) if found in blocking else found for found in causes]
         findings += causes
         if blocking and stay.fate is Fate.HOLDS and policy.pinned is not Pinned.SKIP:
-            problems.append(f"{stay.label} cannot leave {node}: {stay.why}; {stay.remedy}.")
+            problems.append(stay.problem)
     problems += budget_problems(state.guests, policy, timed.moves, held)
     problems += [
         f"{move.label} is excluded, but an HA rule moves it with its partners; exclude all of them, or none."

@@ -32,12 +32,18 @@ _LOSS_THROUGH_NINE = f"a write through Proxmox VE 9 removes {MONITOR} from your 
 class SafeWay:
     """How user.cfg can be written without changing a role.
 
-    :ivar remedy: what has to be done first, and why; empty if nothing.
+    :ivar first: what has to be done first; empty if nothing.
+    :ivar loss: what would be lost without that.
     :ivar through_eight: whether a host of Proxmox VE 8 has to write, although there are newer ones.
     """
 
-    remedy: str = ""
+    first: str = ""
+    loss: str = ""
     through_eight: bool = False
+
+    @property
+    def remedy(self) -> str:
+        return f"{self.first}, because {self.loss}" if self.first else ""
 
 
 @dataclass
@@ -78,7 +84,7 @@ class ApiHosts:
         nine = self._find_host(nine=True)
         if nine is None:
             if newer := find_pve9_node(self.session):
-                return SafeWay(f"add {newer} to api_host, because {_LOSS_THROUGH_EIGHT}")
+                return SafeWay(f"add {newer} to api_host", _LOSS_THROUGH_EIGHT)
             # A host may be upgraded during the work.
             return SafeWay(through_eight=bool(roles_with_vm_monitor(roles)))
         older = find_pve8_node(self.session)
@@ -86,13 +92,13 @@ class ApiHosts:
             return SafeWay()
         eight = self._find_host(nine=False)
         if eight is None:
-            return SafeWay(f"add {older} to api_host, because {_LOSS_THROUGH_NINE}")
+            return SafeWay(f"add {older} to api_host", _LOSS_THROUGH_NINE)
         known_to_eight = custom_roles(eight)
         at_risk = roles_with_vm_monitor(known_to_eight)
         if not at_risk:
             return SafeWay()
         if any(privileges - known_to_eight.get(role, set()) for role, privileges in custom_roles(nine).items()):
-            return SafeWay(f"remove {MONITOR} from {format_roles(at_risk)}, because {_LOSS_THROUGH_EIGHT}")
+            return SafeWay(f"remove {MONITOR} from {format_roles(at_risk)}", _LOSS_THROUGH_EIGHT)
         return SafeWay(through_eight=True)
 
     def _find_host(self, *, nine: bool) -> Session | None:

@@ -20,6 +20,7 @@ from ...module_utils.common.quantity import (
     join_with_and,
     singular_or_plural,
 )
+from ...module_utils.planning.placement.plan import cannot_leave
 from ...module_utils.planning.upgrade.onboot import ONBOOT
 from ...module_utils.planning.upgrade.renewal import OLD_QEMU
 from .progress import size
@@ -321,7 +322,7 @@ def move_lines(moves: Sequence[Mapping[str, Any]]) -> Iterator[tuple[str, str | 
 
 def untold(plan: Mapping[str, Any], stays: Iterable[Mapping[str, Any]]) -> list[str]:
     """Problems of a plan that are not about one of these guests, of which it is told already."""
-    told = tuple(f"{stay['guest']} {stay['name']} cannot leave {stay['node']}: " for stay in stays)
+    told = tuple(cannot_leave(_label(stay), stay["node"]) for stay in stays)
     return [problem for problem in plan.get("problems") or () if not problem.startswith(told)]
 
 

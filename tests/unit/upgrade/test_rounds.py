@@ -141,3 +141,12 @@ def test_random_clusters(seed, wish, pinned, homing, parallel):
     assert sorted([*plan.nodes, *(left.node for left in plan.left)]) == sorted(node.name for node in state.nodes)
     assert plan.bounds.moves <= len(plan.moves)
     assert plan.bounds.seconds <= plan.moving_seconds + 0.01
+
+
+def test_a_guest_without_a_name_that_blocks_its_node_is_told_once():
+    state = cluster(3, [{"node": "pve1", "config": {"hostpci0": "0000:01:00.0"}}])
+    state = replace(state, guests=tuple(replace(guest, name="") for guest in state.guests))
+    plan = plan_upgrade(state, POLICY)
+    (stay,) = plan.stays
+    assert len(plan.problems) == 1
+    assert [colour for text, colour in upgrade_lines(plan.as_dict()) if stay.why in text] == ["red"]

@@ -145,7 +145,7 @@ def closing_line(result: Mapping[str, Any]) -> str:
 def explain_refusal(plan: Plan, step: int, report: Report, *, in_upgrade: bool = False) -> str:
     """Return why the plan cannot be carried out, and print the rest of the plan, so that no cause appears twice."""
     first, *others = plan.problems
-    causes = {f"{stay.label} cannot leave {stay.node}: {stay.why}; {stay.remedy}.": stay for stay in plan.stays}
+    causes = {stay.problem: stay for stay in plan.stays}
     alike = []
     if stay := causes.get(first):
         alike = [item for item in plan.stays if (item.fate, item.why) == (stay.fate, stay.why)]

@@ -9,6 +9,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 
 from ...api.errors import Blocked, Conflict
+from ...checks.finding import Severity
 from ...common.quantity import and_more
 from ...model.cluster.resources import Guest
 from ...model.moves.in_flight import MovesInFlight
@@ -155,9 +156,10 @@ class MoveGate:
             yield others
 
 
-def shorten_refusal(refusal: Blocked, guest: Guest, targets: tuple[str, ...]) -> Blocked:
+def shorten_refusal(refusal: Blocked, guest: Guest, targets: tuple[str, ...], accept: Collection[str]) -> Blocked:
     """Return the refusal with its first cause only. In a large cluster, there is one for each of many targets."""
-    causes = [item for item in refusal.details.get("findings", ()) if f"({item['id']})" in refusal.message]
+    findings = refusal.details.get("findings", ())
+    causes = [item for item in findings if item["severity"] == Severity.BLOCK.value and item["id"] not in accept]
     if len(targets) < 3 or not causes:
         return refusal
     why = "{message} ({id}); {remedy}".format_map(causes[0])

@@ -414,7 +414,8 @@ class StepMoves:
                 return self._postpone_without_limit(entry, str(excess))
             return self._postpone(entry, str(excess))
         except Blocked as refusal:
-            return self._handle_failure(entry, shorten_refusal(refusal, guest, targets), targets)
+            short = shorten_refusal(refusal, guest, targets, self.request.accept)
+            return self._handle_failure(entry, short, targets)
         except (Locked, Conflict, TransientError, NotFound) as error:
             self.view.forget()
             if self.exact and (guest.node in self.view.state().offline or not isinstance(error, TransientError)):

@@ -28,6 +28,7 @@ from .apt import (
 from .space import DF, free_bytes
 
 FOLDER = "/var/log/pve-mobility"
+FAILED_ON = "The installation failed on"
 POLL = 10.0
 PROGRESS_EVERY = 60.0
 _FULL_BYTES = 32 * 2**20
@@ -138,7 +139,7 @@ class InstallJob:
         # If a disk is full, the cause may not have reached the log.
         why += "".join(f"; {mount} is full" for mount, free in free_bytes(space.text) if free < _FULL_BYTES)
         raise TaskFailed(
-            f"The installation failed on {node}: {why}. See {self.log} there, and fix the cause.",
+            f"{FAILED_ON} {node}: {why}. See {self.log} there, and fix the cause.",
             log=self.log,
             log_tail=text.splitlines()[-20:],
             changed=True,

@@ -66,14 +66,13 @@ def refuse_to_drop_privileges(task: UpgradeTask) -> None:
     session, pools = task.session, task.records.pools
     if all(record.kind != KIND for record in current_records(session.retry(pools.read))):
         return
-    remedy = session.retry(pools.hosts.safe_way).remedy
-    if not remedy:
+    advice = session.retry(pools.hosts.safe_way).first
+    if not advice:
         return
     writer = pools.hosts.writer()
     lost = unknown_privileges(writer, _read_user_cfg(task))
     if lost:
         listed = format_short_list([f"{privilege} from the role {role}" for role in lost for privilege in lost[role]])
-        advice = remedy.partition(", because")[0]
         raise Blocked(
             f"The API host {writer.host} would remove {listed} when it writes the record of the upgrade, because its"
             f" release does not know that privilege. {advice[0].upper()}{advice[1:]}."

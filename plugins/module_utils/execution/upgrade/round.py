@@ -19,6 +19,7 @@ from ...planning.upgrade.progress import NodeStep
 from ...planning.upgrade.rounds import obstacle
 from ..node.ready import CHECKS
 from ..node.restart import require_no_guests
+from ..packages.job import FAILED_ON
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
 from . import batches, drain_hooks, guests, moves, service, staying, versions
 from .baseline import remember_faults, require_healthy_as_before
@@ -270,7 +271,7 @@ def end(run: UpgradeRun) -> None:
 def _describe_failure(names: list[str], why: str) -> str:
     """Return a sentence about nodes that have failed for one reason. It names them, unless the reason does."""
     listed = format_short_list(names)
-    if re.match(rf"(The installation failed on )?{re.escape(listed)}\b", why):
+    if re.match(rf"({FAILED_ON} )?{re.escape(listed)}\b", why):
         return f"{why}."
     return f"{listed}: {why}."
 

@@ -171,6 +171,16 @@ class Stay:
     def label(self) -> str:
         return f"{self.guest} {self.name}" if self.name else str(self.guest)
 
+    @property
+    def problem(self) -> str:
+        """The entry in ``problems`` of a drain that the guest holds up."""
+        return f"{cannot_leave(self.label, self.node)}{self.why}; {self.remedy}."
+
+
+def cannot_leave(label: str, node: str) -> str:
+    """Return the start of each problem that is about a guest which stays. Printers tell by it which guest is meant."""
+    return f"{label} cannot leave {node}: "
+
 
 @dataclass(frozen=True, slots=True)
 class SkippedNode:

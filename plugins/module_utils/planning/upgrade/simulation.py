@@ -29,7 +29,7 @@ from ..placement.explain import TargetRefusals
 from ..placement.home import required_returns
 from ..placement.moves import MoveBuilder
 from ..placement.placed import PlacedGuest
-from ..placement.plan import Fate, How, Move, SkippedNode, Stay, Step, StepKind
+from ..placement.plan import Fate, How, Move, SkippedNode, Stay, Step, StepKind, cannot_leave
 from ..placement.policy import Pinned
 from ..placement.projection import after_moves, after_upgrade
 from ..placement.relaxing import targets_to_separate
@@ -365,7 +365,7 @@ class UpgradeSimulation:
         # A lock passes or is removed, so only pinned=skip gives the node up for it.
         locked = any(guest.lock for guest in self.state.guests_on(node) if is_running(guest))
         if self.policy.pinned is Pinned.FAIL or (self.policy.pinned.shuts_down and locked):
-            self.problems.append(f"{first.label} cannot leave {node}: {first.why}{and_more(count - 1)}.")
+            self.problems.append(f"{cannot_leave(first.label, node)}{first.why}{and_more(count - 1)}.")
         self._home_after([node])
 
     def _add_step(
