@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from tests.agreement.causes import refuses
+from tests.lint.syntax import nodes_of
 from tools.area import CHECKOUT
 
 PAGE = CHECKOUT / "docs" / "docsite" / "rst" / "findings.rst"
@@ -37,15 +38,15 @@ def kinds() -> dict[str, Any]:
 def ids() -> Iterator[str]:
     """Every id that the code gives a finding outside of the kinds of the checks."""
     for path in CODE.rglob("*.py"):
-        tree = ast.parse(path.read_text(encoding="utf-8"))
+        module, *nodes = nodes_of(path.read_text(encoding="utf-8"))
         constants = {
             statement.targets[0].id: statement.value.value
-            for statement in tree.body
+            for statement in module.body
             if isinstance(statement, ast.Assign)
             and isinstance(statement.targets[0], ast.Name)
             and isinstance(statement.value, ast.Constant)
         }
-        for call in ast.walk(tree):
+        for call in nodes:
             reports = ("Finding", "finding", "block", "warn", "check_node")
             if isinstance(call, ast.Call) and ast.unparse(call.func) in reports:
                 for node in (node for argument in call.args for node in ast.walk(argument)):

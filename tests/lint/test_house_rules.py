@@ -13,6 +13,7 @@ from typing import Any
 import pytest
 import yaml
 
+from tests.lint.syntax import nodes_of
 from tools.tree import sync
 
 TREE = sync()
@@ -59,7 +60,7 @@ def nodes_with(test: Callable[[ast.AST], bool], texts: Iterator[tuple[str, str]]
     return [
         f"{name}:{node.lineno}: {ast.unparse(node).splitlines()[0][:100]}"  # type: ignore[attr-defined]
         for name, text in texts
-        for node in ast.walk(ast.parse(text))
+        for node in nodes_of(text)
         if test(node)
     ]
 
@@ -110,7 +111,7 @@ def classes(*folders: str) -> dict[str, list[str]]:
     """Where each class is defined, by its name."""
     places: dict[str, list[str]] = {}
     for name, text in files(*folders):
-        for node in ast.walk(ast.parse(text)):
+        for node in nodes_of(text):
             if isinstance(node, ast.ClassDef):
                 places.setdefault(node.name, []).append(f"{name}:{node.lineno}")
     return places

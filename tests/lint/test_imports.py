@@ -14,6 +14,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.lint.syntax import nodes_of
+
 CHECKOUT = Path(__file__).resolve().parents[2]
 COLLECTION = "ansible_collections.pve.mobility"
 UTILS = f"{COLLECTION}.plugins.module_utils"
@@ -101,7 +103,7 @@ IMPURE = {
 def imports(path: Path, module: str) -> Iterator[tuple[int, str]]:
     """Line and full name of everything that a file imports, wherever in the file and however written."""
     package = module if path.name == "__init__.py" else module.rpartition(".")[0]
-    for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
+    for node in nodes_of(path.read_text(encoding="utf-8")):
         if isinstance(node, ast.Import):
             yield from ((node.lineno, alias.name) for alias in node.names)
         elif isinstance(node, ast.ImportFrom):
