@@ -1138,6 +1138,8 @@ releases:
         works.
       - drain, rolling_upgrade - a guest that is off and cannot move no longer blocks
         its node.
+      - drain, rolling_upgrade - a plan names a blocking guest once, also if its name
+        is unknown.
       - drain, rolling_upgrade - a return or ``homing`` gives disks the storages that
         they had before ``target_storage``.
       - drain, rolling_upgrade - guests that cannot move are shut down and started
