@@ -94,3 +94,18 @@ def test_pinned_auto_moves_live_restarts_or_stays(cluster, stage, user, judge, h
     user.thrice(f"evacuate_node -e node={node} -e state=returned")
     assert judge.guests() == before
     assert {vmid for _task, vmid in shutdowns(cluster) - earlier} == {RESTARTED, staying}
+
+
+@pytest.mark.covers("rolling_upgrade")
+def test_a_restart_of_the_node_stops_only_the_vms_that_cannot_move_live(cluster, stage, user, judge):
+    if not stage.survives_a_node:
+        pytest.skip("the cluster has no quorum while a node restarts")
+    node = cluster.nodes[0]
+    stage.remove_guests(*USUAL)
+    stage.start(*create_held_vms(stage), create_staying_vm(stage))
+    before, earlier, boot = judge.guests(), shutdowns(cluster), judge.boot_id(node)
+    user.grant_for("rolling_upgrade", "pinned=stop", "eject")
+    user.run(f"rolling_upgrade -e auto=true -e nodes={node} -e restart_only=true -e pinned=auto -e homing=each")
+    assert judge.boot_id(node) != boot
+    assert judge.guests() == before
+    assert {vmid for _task, vmid in shutdowns(cluster) - earlier} == {RESTARTED, STAYING}
