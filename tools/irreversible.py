@@ -39,8 +39,7 @@ STEPS = {
         " uses its local disks. A move to another cluster keeps its source.",
         places=(
             "execution/move/start.py:send_migration migrate",
-            "execution/move/restart.py:_shut_down stop",
-            "execution/move/start.py:_ask_ha_manager migrate",
+            "execution/move/start.py:ask_ha_manager migrate",
             "execution/remote/mover.py:_start migrate",
         ),
     ),
@@ -63,13 +62,13 @@ STEPS = {
         proof="You have set ``pinned`` to ``stop`` or ``auto``, the guest still runs there, and ``max_down``"
         " allows it now. Its start is"
         " recorded first. Only a VM that is stranded by a failed migration is stopped hard.",
-        places=("execution/drain/stop.py:_request_power_off stop",),
+        places=("execution/power/reboot.py:_shutdown_command stop",),
     ),
     "shut-down-for-disk": Step(
-        what="Shut down a guest to move its disks",
-        by="move_disk drain_storage apply",
-        proof="You have set ``allow_stop``, the disks cannot move while it runs, and no check blocks their move.",
-        places=("execution/storage/mover.py:_shut_down stop",),
+        what="Shut down a guest to move its disks, or for a restart migration",
+        by="move_disk drain_storage apply migrate drain upgrade_step",
+        proof="You have set ``allow_stop`` or chosen the restart, the move needs it, and no check blocks the move.",
+        places=("execution/power/shutdown.py:_request stop",),
     ),
     "delete-moved-disk": Step(
         what="Delete the source of a moved disk (``delete``, and when a storage is emptied)",
@@ -104,9 +103,13 @@ STEPS = {
     "restart": Step(
         what="Restart a node",
         by="node_restart upgrade_step",
-        proof="No guest runs there, by the API and by the processes of the node. Without a shell, the account must not"
-        " have a ``NoAccess`` that it can read.",
-        places=("execution/node/restart.py:restart_node restart", "execution/node/restart.py:COMMAND restart"),
+        proof="No guest runs there, by the API and by the processes of the node, except those that the node shuts down"
+        " first with ``pinned=auto``. Without a shell, the account must not have a ``NoAccess`` that it can read.",
+        places=(
+            "execution/node/restart.py:restart_node restart",
+            "execution/node/restart.py:COMMAND restart",
+            "execution/power/reboot.py:_reboot restart",
+        ),
     ),
     "install": Step(
         what="Install updates, and with ``major`` switch the package sources",

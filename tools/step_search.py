@@ -49,6 +49,11 @@ def steps(root: Path) -> set[str]:
     return found
 
 
+def texts_of(source: str) -> Iterator[str]:
+    """Return the requests and commands that some Python code may send, without its documentation."""
+    return (text for _function, text in _walk(ast.parse(source), ""))
+
+
 @cache
 def _signs(text: str) -> list[str]:
     return [sign for sign, pattern in SIGNS.items() if re.search(pattern, text)]

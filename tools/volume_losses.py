@@ -14,7 +14,7 @@ SIGNS = ("DELETE", "delete=", "destroy", "migrate", "replicate", "rollback")
 GATED = {
     "checks/volumes.py:check_volume_users": (
         "execution/move/start.py:send_migration",
-        "execution/move/start.py:_ask_ha_manager",
+        "execution/move/start.py:ask_ha_manager",
     ),
     "execution/storage/mover.py:_request_move": ("execution/storage/mover.py:disk_move_parameters",),
     "execution/storage/old_disks.py:old_disk_rows": ("execution/storage/old_disks.py:old_disk_rows",),

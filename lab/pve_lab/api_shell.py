@@ -13,16 +13,20 @@ from functools import partial
 
 from pve_lab.control import shell_command
 from pve_lab.errors import Die
-from pve_lab.node_shell import call_api
+from pve_lab.ha.agent import end_of
+from pve_lab.node_shell import ask_api, run_now
 from pve_lab.pve.cluster import Cluster
 from pve_lab.pve.node import Node
+from pve_lab.sim.engine import Sim
 
-_METHODS = {
+METHODS = {
     "qm start <vmid>": "POST /nodes/{node}/qemu/{vmid}/status/start",
+    "qm shutdown <vmid>": "POST /nodes/{node}/qemu/{vmid}/status/shutdown",
     "qm resume <vmid>": "POST /nodes/{node}/qemu/{vmid}/status/resume",
     "qm disk resize <vmid> <disk> <size>": "PUT /nodes/{node}/qemu/{vmid}/resize --disk {disk} --size {size}",
     "qm disk move <vmid> <disk> <to>": "POST /nodes/{node}/qemu/{vmid}/move_disk --disk {disk} --storage {to}",
     "pct start <vmid>": "POST /nodes/{node}/lxc/{vmid}/status/start",
+    "pct shutdown <vmid>": "POST /nodes/{node}/lxc/{vmid}/status/shutdown",
     "pvesm set <storage>": "PUT /storage/{storage}",
     "pvesr schedule-now <id>": "POST /nodes/{node}/replication/{id}/schedule_now",
     "pvesr enable <id>": "PUT /cluster/replication/{id} --disable 0",
@@ -38,21 +42,26 @@ _METHODS = {
 
 def run_method(usage: str, request: str, cluster: Cluster, node: Node, words: list[str]) -> None:
     """Fill a request with the arguments that the usage names. Options are handed on. :raises Die: it fails."""
+    run_now(cluster, method_steps(usage, request, cluster, node, words))
+
+
+def method_steps(usage: str, request: str, cluster: Cluster, node: Node, words: list[str]) -> Sim:
+    """The activity of :func:`run_method`."""
     names = re.findall(r"<(\w+)>", usage)
     arguments, options = words[: len(names)], words[len(names) :]
     if len(arguments) < len(names) or any(word.startswith("-") for word in arguments):
         raise Die(f"400 not enough arguments\n{usage} [OPTIONS]")
     values = {"node": node.name, **dict(zip(names, arguments, strict=True))}
     method, *target = (word.format_map(values) for word in request.split())
-    answer = json.loads(call_api(method, cluster, node, [*target, *options]) or "null")
+    answer = json.loads((yield from ask_api(method, cluster, node, [*target, *options])) or "null")
     task = cluster.tasks.find(answer) if isinstance(answer, str) and answer.startswith("UPID:") else None
     if task is None:
         return
-    while task.running:
-        cluster.engine.env.step()
+    if task.running:
+        yield end_of(task)
     if not str(task.exitstatus).startswith(("OK", "WARNINGS")):
         raise Die(str(task.exitstatus))
 
 
-for _usage, _request in _METHODS.items():
+for _usage, _request in METHODS.items():
     shell_command(_usage.partition(" <")[0])(partial(run_method, _usage, _request))

@@ -54,6 +54,7 @@ PROGRAMS = (
     "setsid",
     "ssh",
     "systemctl",
+    "systemd-run",
     "tee",
     "timeout",
     "uname",

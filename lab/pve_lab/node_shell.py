@@ -9,12 +9,13 @@ from typing import cast
 
 from pve_lab import untried
 from pve_lab.control import BadOrder, shell_command
-from pve_lab.errors import Die
+from pve_lab.errors import Die, Exit
 from pve_lab.ha.shutdown import shut_down
 from pve_lab.pve import daemons, parts
 from pve_lab.pve.cluster import Cluster
-from pve_lab.pve.daemons import UNIT_STARTED
+from pve_lab.pve.daemons import UNIT_STARTED, transient_units
 from pve_lab.pve.node import Node
+from pve_lab.sim.engine import Sim
 
 _DAEMONS = frozenset(
     "chrony corosync cron ksmtuned lxcfs postfix proxmox-firewall pve-cluster pve-firewall pve-ha-crm pve-ha-lrm"
@@ -45,6 +46,22 @@ def pvesh_delete(cluster: Cluster, node: Node, words: list[str]) -> str:
 
 def call_api(method: str, cluster: Cluster, node: Node, words: list[str]) -> str:
     """Send ``<path> [--name value …]`` as root, and return the answer as JSON. :raises Die: it is refused."""
+    return str(run_now(cluster, ask_api(method, cluster, node, words)))
+
+
+def run_now(cluster: Cluster, activity: Sim) -> object:
+    """Let the time pass that an activity takes, and return its value."""
+    try:
+        while True:
+            event = next(activity)
+            while not event.processed:
+                cluster.engine.env.step()
+    except StopIteration as end:
+        return end.value
+
+
+def ask_api(method: str, cluster: Cluster, node: Node, words: list[str]) -> Sim:
+    """The activity of :func:`call_api`."""
     # The gateway knows all methods, and some of these register what is typed on a shell.
     from pve_lab.http.gateway import Answer, Gateway, Request
 
@@ -60,8 +77,7 @@ def call_api(method: str, cluster: Cluster, node: Node, words: list[str]) -> str
     headers |= {"csrfpreventiontoken": cluster.users.issue_csrf("root@pam")} if method != "GET" else {}
     request = Request(method, words[0], dict(options), headers, node.name, None)
     process = cluster.engine.spawn(Gateway(cluster).serve(request))
-    while not process.triggered:
-        cluster.engine.env.step()
+    yield process
     answer = cast(Answer, process.value)
     if answer.status != 200 or answer.body is None:
         raise Die(answer.reason)
@@ -91,16 +107,18 @@ def kernel_list(_cluster: Cluster, node: Node, _words: list[str]) -> str:
 
 
 @shell_command("systemctl is-active")
-def is_active(_cluster: Cluster, node: Node, words: list[str]) -> str:
+def is_active(cluster: Cluster, node: Node, words: list[str]) -> str:
     """All of the units; one that is not active makes it fail, as the program does."""
     down = {name for name, up in (("pveproxy", node.proxy_up), ("pvedaemon", node.daemon_up)) if not up}
     states = []
     for word in (word for word in words if not word.startswith("-")):
         unit = word.removesuffix(".service")
-        states.append("active" if unit in _DAEMONS - down else "inactive")
+        states.append("active" if unit in _DAEMONS - down else transient_units(cluster, node).get(unit, "inactive"))
     text = "".join(f"{state}\n" for state in states)
     if "inactive" in states:
         raise Die(text.rstrip("\n"))
+    if "failed" in states:
+        raise Exit(3, text)
     return text
 
 

@@ -300,11 +300,11 @@ from typing import Any
 from ..module_utils.api.errors import Invalid
 from ..module_utils.argument_spec import FINDINGS, spec
 from ..module_utils.execution.executor.several import migrate_all
-from ..module_utils.execution.guest.restart_note import owing_starts
 from ..module_utils.execution.locate import read_resources
 from ..module_utils.execution.move.migrate import run as migrate
 from ..module_utils.execution.move.policy import WHOLE, parse_move_policy
 from ..module_utils.execution.move.request import from_options
+from ..module_utils.execution.power.noted import await_noted_shutdowns, with_noted_starts
 from ..module_utils.inputs.guests import select_guests, single_guests
 from ..module_utils.old_calls.handles import await_move
 from ..module_utils.old_calls.short_calls import FOLLOW
@@ -343,9 +343,11 @@ def work(call: Call) -> dict[str, Any]:
     else:
         wait = call.params["wait"]
         move = partial(migrate, call.session, request, call.report, check=call.check, wait=wait, policy=policy)
-    if request.mode == "restart" and not call.check:
-        return owing_starts(call.session, guests, request.targets, move)
-    return move()
+    if call.check:
+        return move()
+    if request.mode == "restart":
+        await_noted_shutdowns(call.session, guests)
+    return with_noted_starts(call.session, move)
 
 
 if __name__ == "__main__":

@@ -11,7 +11,7 @@ import pytest
 from tests.bench.least_outage import outages
 from tests.chaos.wire import connected, scratch
 from tests.integration.inprocess import Killed
-from tests.integration.upgrade_job import Job, operator_state, outdated, records
+from tests.integration.upgrade_job import Job, killed_when_the_node_takes_over, operator_state, outdated, records
 from tests.integration.ways_case import DISC, EACH_WAY, ON_POOL, WITH_DISC, WITH_DONGLE, hardware, start, tasks
 
 AUTO = {"pinned": "auto", "homing": "end"}
@@ -128,20 +128,13 @@ def test_the_hooks_are_told_what_happens_to_each_guest():
     assert told == {101: "live", 102: "live", 103: "restart", 104: "restart", 105: "shutdown"}
 
 
-def test_a_run_that_resumes_while_the_node_goes_down_restarts_it_once():
+@pytest.mark.parametrize("pause", [0, 8, 20])
+def test_a_run_that_resumes_while_the_node_goes_down_restarts_it_once(pause):
     lab = start({101: WITH_DISC, 104: EACH_WAY[104], 105: WITH_DONGLE})
-    before, send = hardware(lab), lab.request
-
-    def dying(method, path, *more, **options):
-        answer = send(method, path, *more, **options)
-        if (method, path) == ("POST", "/nodes/pve1/status"):
-            lab.request = send
-            raise Killed
-        return answer
-
-    lab.request = dying
-    with pytest.raises(Killed):
+    before = hardware(lab)
+    with pytest.raises(Killed), killed_when_the_node_takes_over():
         upgrade(lab, nodes=["pve1"])
+    lab.advance(pause)
     upgrade(lab, nodes=["pve1"], take_over=True)
     assert hardware(lab) == before
     assert len(lab.get("/nodes/pve1/tasks", {"source": "all", "typefilter": "stopall"})) == 1

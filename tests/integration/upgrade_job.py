@@ -10,6 +10,8 @@ from __future__ import annotations
 import itertools
 import re
 import tempfile
+from contextlib import contextmanager
+from unittest import mock
 
 import yaml
 
@@ -28,6 +30,7 @@ from ansible_collections.pve.mobility.plugins.plugin_utils.reports.upgrade impor
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.plan import upgrade_lines
 from ansible_collections.pve.mobility.plugins.plugin_utils.versions_file import write_versions_file
 from pve_lab.pve.upgrade import boot_kernel
+from tests.integration.inprocess import Killed
 from tests.integration.lab_host import LabHost
 from tools.area import CHECKOUT
 
@@ -180,6 +183,21 @@ class Job(Report):
             else:
                 if hook == "after_drain":
                     self.step("end_hook", node)
+
+
+@contextmanager
+def killed_when_the_node_takes_over():
+    """End the controller as soon as a node has got the step of shutting its guests down and rebooting."""
+    run = LabHost.run
+
+    def dying(host, *commands):
+        outputs = run(host, *commands)
+        if commands[0][0] == "systemd-run":
+            raise Killed
+        return outputs
+
+    with mock.patch.object(LabHost, "run", dying):
+        yield
 
 
 def operator_state(lab):

@@ -229,6 +229,7 @@ ROWS = (
     "drain storage recovery remote imports offsite failover",
     "executor",
     "move replication datacenter",
+    "power",
     "guest",
     "node zfs snapshot packages",
 )

@@ -138,7 +138,7 @@ BY_CONCERN = {
         "model/verdicts/final_state.py": "_classify_end _external_halt_reason _is_moving",
         "planning/placement/verdict.py": "drain_verdict _why_backup_may_start",
         "execution/guest/halted.py": "halted_by halted_by_backups _backup_log_shows_halt",
-        "execution/guest/paused.py": "_noted_as_running _nobody_has_paused",
+        "execution/guest/paused.py": "noted_as_running _nobody_has_paused",
     },
 }
 """Guards of several steps, or of what a result says."""

@@ -11,6 +11,7 @@ import pve_lab.health_shell  # pylint: disable=unused-import  # registers the sh
 import pve_lab.major_shell  # pylint: disable=unused-import  # registers the shell's commands
 import pve_lab.node_shell  # pylint: disable=unused-import  # registers the shell's commands
 import pve_lab.script_shell  # pylint: disable=unused-import  # registers the shell's commands
+import pve_lab.unit_shell  # pylint: disable=unused-import  # registers the shell's commands
 import pve_lab.zsync_shell  # noqa: F401  # pylint: disable=unused-import
 from pve_lab.http.router import Call, Param, opt, route
 from pve_lab.http.router import check as needs

@@ -5,6 +5,9 @@
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
+from weakref import WeakKeyDictionary
+
+import simpy
 
 from pve_lab.errors import Die
 from pve_lab.guests.config import apply_pending
@@ -14,7 +17,7 @@ from pve_lab.guests.locks import check_lock, config_lock, locked
 from pve_lab.guests.mishaps import strike
 from pve_lab.guests.start import StartFailure, check_start, launch, running_machine
 from pve_lab.pve.formats import GuestConfig
-from pve_lab.pve.node import Node
+from pve_lab.pve.node import Node, Running
 from pve_lab.pve.pmxcfs import VmEntry
 from pve_lab.pve.storage_status import activate
 from pve_lab.pve.zfs import lacks_key
@@ -27,6 +30,9 @@ if TYPE_CHECKING:
 START_SECONDS = {"qemu": 0.6, "lxc": 0.9}
 STOP_SECONDS = {"qemu": 0.8, "lxc": 1.0}
 ZVOL_SECONDS = 300
+
+_SHUTTING_DOWN: WeakKeyDictionary[Cluster, dict[tuple[str, int, float], simpy.Process]] = WeakKeyDictionary()
+"""The guests that have begun to shut down, by their node, their ID and the time of their start."""
 
 
 def start_vm(
@@ -169,16 +175,10 @@ def shutdown_vm(
             yield cluster.engine.sleep(STOP_SECONDS["qemu"])
             _gone(cluster, node, entry)
             return
-        needs = cluster.trait(vmid).shutdown_seconds if process.qmpstatus == "running" else None
-        if not starts(cluster, node, vmid)[1]:
-            needs = None
-        patience = 60.0 if timeout is None else timeout
-        if needs is not None and needs <= patience:
-            yield cluster.engine.sleep(needs)
-            _gone(cluster, node, entry)
+        listens = process.qmpstatus == "running" and starts(cluster, node, vmid)[1]
+        if (yield from _goes_off(cluster, node, process, 60.0 if timeout is None else timeout, listens=bool(listens))):
             yield cluster.engine.sleep(0.3)
             return
-        yield cluster.engine.sleep(patience)
         if not force:
             raise Die("VM quit/powerdown failed - got timeout")
         task.log("VM still running - terminating now with SIGTERM")
@@ -186,6 +186,33 @@ def shutdown_vm(
         _gone(cluster, node, entry)
 
     yield from locked(cluster, node.name, config_lock("qemu", vmid), task, work(), task=task)
+
+
+def _goes_off(cluster: Cluster, node: Node, process: Running, patience: float, *, listens: bool = True) -> Sim:
+    """Ask a guest to shut down. The value is whether it is off in time; it goes on when nobody waits any more."""
+    needs = cluster.trait(process.vmid).shutdown_seconds
+    begun = _SHUTTING_DOWN.setdefault(cluster, {})
+    key = node.name, process.vmid, process.started
+
+    def shut_down(seconds: float) -> Sim:
+        yield cluster.engine.sleep(max(0.0, seconds - 0.4))
+        if process.type == "lxc":
+            # Near its end, a container has no init any more.
+            process.pid = 0
+        yield cluster.engine.sleep(min(0.4, seconds))
+        del begun[key]
+        entry = cluster.guest(process.vmid)
+        if node.running.get(process.vmid) is process:
+            del node.running[process.vmid]
+            if entry is not None and entry.type == "qemu":
+                _gone(cluster, node, entry)
+
+    if listens and needs is not None and key not in begun:
+        begun[key] = cluster.engine.spawn(shut_down(needs))
+    # A guest that needs exactly the time that it has is off in time.
+    given_up = cluster.engine.sleep(patience + 0.001)
+    yield begun[key] | given_up if key in begun else given_up
+    return node.running.get(process.vmid) is not process
 
 
 # ---------------------------------------------------------------- containers
@@ -267,21 +294,15 @@ def shutdown_ct(
 
 
 def halt_ct(cluster: Cluster, node: Node, vmid: int, timeout: float, force: bool) -> Sim:
-    """LXC.pm:vm_stop: ask the container to stop; near its end it has no init any more.
+    """LXC.pm:vm_stop: ask the container to stop. When ``lxc-stop`` gives up, it waits as long again.
 
     :raises Die: it does not stop in time.
     """
     process = node.running.get(vmid)
-    if process is None:
+    if process is None or (yield from _goes_off(cluster, node, process, timeout)):
         return
-    needs = cluster.trait(vmid).shutdown_seconds
-    if needs is None or needs > timeout:
-        yield cluster.engine.sleep(timeout)
-        if not force:
-            raise Die(f"command 'lxc-stop -n {vmid} --nokill --timeout {timeout:g}' failed: exit code 1")
+    if force:
         yield cluster.engine.sleep(STOP_SECONDS["lxc"])
-    else:
-        yield cluster.engine.sleep(max(0.0, needs - 0.4))
-        process.pid = 0
-        yield cluster.engine.sleep(min(0.4, needs))
-    node.running.pop(vmid, None)
+        node.running.pop(vmid, None)
+    elif not (yield from _goes_off(cluster, node, process, timeout + 5)):
+        raise Die("container did not stop")

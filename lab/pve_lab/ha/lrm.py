@@ -61,7 +61,7 @@ class Lrm:
         self.workers: dict[str, Worker] = {}
         self.watchdog: float | None = None
         self.shutdown: str | None = None
-        """``reboot`` or ``poweroff`` once the node is being shut down."""
+        """``reboot`` or ``poweroff`` once the node is being shut down; ``stop`` if only this daemon is."""
         self.ended = stack.cluster.engine.event()
         self._agent = Agent(stack, node)
         self._owner = f"lrm {node.boot_time}"
@@ -335,6 +335,15 @@ class Lrm:
                 if self.stack.status.services[sid].node == self.node.name:
                     self._queue(sid, None, "request_stop")
         self._publish()
+
+    def request_stop(self) -> None:
+        """Only the daemon is stopped: its services are frozen, and their guests are left as they are."""
+        if self.shutdown is None:
+            self.shutdown = "stop"
+            self._log("restart LRM, freeze all services")
+            if self.mode != "maintenance":
+                self.mode = "restart"
+            self._publish()
 
     def _shut_down(self) -> Sim:
         yield from self._run_workers()

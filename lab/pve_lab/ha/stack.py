@@ -107,6 +107,11 @@ class HaStack:
     def _start_lrm(self, node: Node, phase: float) -> None:
         self.lrms[node.name] = Lrm(self, node, phase)
 
+    def restart_lrm(self, node: Node) -> None:
+        """Start the LRM of a node again after it was stopped."""
+        if node.name in self.lrms and self.lrms[node.name].state == "ended":
+            self._start_lrm(node, START_SECONDS)
+
     def flush(self) -> None:
         """Write the status files, which the daemons keep in memory, into /etc/pve."""
         if self.status.master_node is not None:

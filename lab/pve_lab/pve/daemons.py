@@ -6,6 +6,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from typing import TYPE_CHECKING
+from weakref import WeakKeyDictionary
 
 from pve_lab.pve.tasks import PVEDAEMON, Signal
 from pve_lab.sim.engine import Sim
@@ -18,8 +19,14 @@ STOP_SECONDS = 1.0
 """From ``systemctl restart`` until the daemon is gone."""
 PROXY_GAP = 2.0
 DAEMON_GAP = 5.0
+_TRANSIENT: WeakKeyDictionary[Cluster, dict[tuple[str, float], dict[str, str]]] = WeakKeyDictionary()
 UNIT_STARTED = "/run/systemd/units/invocation:{}.service"
 """The file of a node that has the time at which a unit was last restarted."""
+
+
+def transient_units(cluster: Cluster, node: Node) -> dict[str, str]:
+    """Return the state of each unit that ``systemd-run`` has made since the node has booted."""
+    return _TRANSIENT.setdefault(cluster, {}).setdefault((node.name, node.boot_time), {})
 
 
 def proxy_stop(cluster: Cluster, node: Node) -> None:

@@ -56,15 +56,14 @@ from .drain.hooks import owed_lines
 from .drain.record import open_moves, unrecorded_drains
 from .guest.changes import describe_changes
 from .guest.debts import review_all
-from .guest.disk_note import stopped_for_disks
 from .guest.down_note import still_down
 from .guest.left_down import killed_by_moves, paused_by_moves, paused_for_unknown_reasons, stopped_by_moves
-from .guest.restart_note import stopped_for_restarts
 from .guest.unsure_note import still_unsure
 from .imports.live_lock import LOCK_KIND
 from .locate import read_resources
 from .move.safeguards import filter_known_safeguards
 from .node.host import HostOf
+from .power.owed import guests_left_off
 from .rights import read_rights
 from .snapshot.collect import SnapshotParts, collect_snapshot
 from .snapshot.offsite import offsite_places_with_moves
@@ -275,8 +274,7 @@ def _left_down_findings(session: Session, records: Sequence[WorkRecord], resourc
     guests = [guest for guest in resources.guests if guest.vmid not in owed]
     paused = paused_by_moves(session, resources, guests)
     off = stopped_by_moves(session, resources, guests)
-    off += [guest for guest in stopped_for_disks(session, records, resources) if guest not in off]
-    off += [guest for guest in stopped_for_restarts(session, records, resources) if guest not in off]
+    off += [guest for guest in guests_left_off(session, records, resources) if guest not in off]
     unsure = [guest for guest in paused_for_unknown_reasons(resources, guests) if guest not in paused]
     found = [*map(left_paused_finding, paused), *map(maybe_left_paused_finding, unsure), *map(left_off_finding, off)]
     named = owed | {item.guest for item in found}

@@ -4,15 +4,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator, Iterable
+from collections.abc import Callable, Generator, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
 from ..api import tasks
-from ..api.errors import Lost, TaskFailed, TransientError
+from ..api.errors import Lost, MobilityError, TaskFailed, TransientError
 from ..api.session import Session
 from ..api.upid import Upid
-from .engine import AGAIN, OUTAGE, WaitNotice
+from ..common.ignoring import ignoring
+from .engine import AGAIN, OUTAGE, WaitNotice, WorkGroup
+from .owner import NotOwner
 from .report import Row
 
 Steps = Generator[float, None, Any]
@@ -60,6 +62,37 @@ class ClusterSteps:
                     raise Lost(silence.message) from None
                 notice.waiting_for(f"an answer: {silence.message}")
             yield AGAIN
+
+    def side_by_side(self, lanes: Mapping[int, Steps]) -> Steps:
+        """Run several generators of steps at the same time, and return the errors of those that fail, by their key."""
+        group = WorkGroup(self.session.clock, {key: StepRunner(steps) for key, steps in lanes.items()})
+        errors: dict[int, MobilityError] = {}
+        while True:
+            for key, _lane, error in group.poll():
+                if isinstance(error, NotOwner):
+                    raise error
+                if error is not None:
+                    errors[key] = error
+            if not group.items:
+                return errors
+            yield group.pause(0.0)
+
+    def run(self, steps: Steps, what: str, meanwhile: Callable[[], None] = lambda: None) -> Any:
+        """Run steps to their end, and return their value.
+
+        :param what: the words that follow "Waiting for" if that takes long.
+        :param meanwhile: a function that is called before each pause, such as one that renews a lease.
+        """
+        notice = WaitNotice(self.session.clock, self.session.clock.monotonic())
+        while True:
+            try:
+                seconds = next(steps)
+            except StopIteration as end:
+                return end.value
+            with ignoring(TransientError):
+                meanwhile()
+            notice.waiting_for(what)
+            self.session.clock.sleep(seconds)
 
     def task(self, call: Callable[..., Any], *arguments: Any) -> Steps:
         """Start a task and wait for its end.

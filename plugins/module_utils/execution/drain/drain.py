@@ -35,10 +35,12 @@ from ..guest.changes import undo_changes
 from ..guest.closing import take_closing_look
 from ..guest.down_note import note_failed_guests
 from ..guest.paused import Repairs, resume_left_paused
-from ..guest.stopped import guest_row, start_left_off, start_stopped
 from ..move.in_progress import may_be_moving
 from ..move.policy import read_proofs
 from ..move.thin_space import ThinSpace, settle_thin_space
+from ..node.cordon import FRESH_S
+from ..power.noted import find_left_off, record_left_off
+from ..power.recorded import guest_row, start_left_off, start_stopped
 from ..rights import hidden_guests_path
 from .earlier_moves import EarlierMoves, await_earlier_moves
 from .prepare import PreparedDrain, prepare_drain, resolve_guests
@@ -97,6 +99,7 @@ class DrainRun:
         self.last_writes = last_writes
         self.look = ClosingLook({})
         self._started: set[int] = set()
+        self._tried_on_targets: set[int] = set()
         self._moved_before = {item.vmid for item in work.record.away} | set(work.record.ran)
 
     def run(self, check: bool) -> dict[str, Any]:
@@ -156,7 +159,10 @@ class DrainRun:
             result["changed"] = self._has_unplanned_guests(prepared) or self._needs_record()
         self.view.start_with(prepared.snapshot)
         if result["changed"] and not check:
-            return self._carry_out(self._begin(prepared), prepared.warnings) | {"findings": prepared.findings}
+            state = self._begin(prepared)
+            self._take_over_noted_starts(check=False)
+            return self._carry_out(state, prepared.warnings) | {"findings": prepared.findings}
+        result["changed"] |= self._take_over_noted_starts(check=check)
         result = self._repair(check=check).added_to(result)
         if not prepared.has_work:
             state = RunState(UnsavedJournal(), stays=prepared.plan.stays_of(prepared.step.number))
@@ -232,6 +238,18 @@ class DrainRun:
             await_earlier_moves(work, quiet, self.request.timeout)
         if work.record.ran:
             start_left_off(self.session, work.require_lease(), self.report)
+
+    def _take_over_noted_starts(self, *, check: bool) -> bool:
+        """Record the guests of the nodes that went off after an earlier run had given up. Return whether there are any.
+
+        The plan moves them while they are off, and they are started on their targets.
+        """
+        if self.work.borrowed or not self.nodes:
+            return False
+        left_off = find_left_off(self.work.records, lambda guest: guest.node in self.nodes, check=check, fresh=FRESH_S)
+        if left_off and not check:
+            record_left_off(self.work.require_lease(), left_off)
+        return bool(left_off)
 
     def _balancer_warnings(self, state: ClusterState, result: dict[str, Any]) -> list[str]:
         """Return a warning if HA's balancer may fill the emptied node again.
@@ -330,6 +348,8 @@ class DrainRun:
             raise
         except MobilityError as interruption:
             error = interruption
+        if state.not_stopped or (error is not None and step.shutdowns is not None and not step.over):
+            warnings = [*warnings, *self._undo_shutdowns(state)]
         verdict = self._verdict(state, cut_short=error is not None)
         result = repairs.added_to(drain_result(verdict, state, self.session.clock.monotonic() - self.started))
         result = thin_space.added_to(result)
@@ -354,6 +374,21 @@ class DrainRun:
             result["warnings"] += unstable
             self.report.say(". ".join([closing_line(result), *unstable]))
         return summarize_plan(state) | result
+
+    def _undo_shutdowns(self, state: RunState) -> list[str]:
+        """Start the guests that stay, because the node cannot be worked on unless all are off. Return warnings."""
+        try:
+            rows = start_stopped(self.session, self.work.require_lease(), self.nodes, proofs=self.work.proofs)
+        except NotOwner:
+            raise
+        except MobilityError as error:
+            self.report.say(f"  {error.message}", "red")
+            return [error.message]
+        for row in rows:
+            if row["vmid"] in state.stopped:
+                state.note("started", vmid=row["vmid"])
+            self.report.say(f"  {label_of(row)}  runs, because not all guests have shut down")
+        return []
 
     def _finish_writes(self, state: RunState) -> Repairs:
         """Make the last changes after the moves: the caller's, HA rules, and repairs of guests."""
@@ -385,6 +420,7 @@ class DrainRun:
             return repairs
         repairs.changed = True
         self._started |= due
+        self._tried_on_targets |= due
         try:
             for row in start_stopped(self.session, work.require_lease(), but=owed - due, proofs=work.proofs):
                 self.report.say(f"  {label_of(row)}  is running again; a failed move had left it off")
@@ -412,7 +448,7 @@ class DrainRun:
                 state.entries.values(), self._started.union(self.work.record.ran) - state.stopped.keys()
             ),
             excluded=self.request.policy.exclude,
-            owed_start=self._vmids_owed_start(),
+            owed_start=self._vmids_owed_start() - self._tried_on_targets,
             skips_pinned=self.request.policy.pinned is Pinned.SKIP,
             # The only larger work that empties nodes is an upgrade, which always turns maintenance mode on.
             maintenance_follows=self.request.maintenance or self.work.borrowed,

@@ -11,7 +11,7 @@ from itertools import starmap
 from pathlib import Path
 from typing import Any
 
-from ...api.errors import Conflict, Invalid
+from ...api.errors import Conflict, Invalid, TaskFailed
 from ...api.session import Session
 from ...common.codec import Malformed, deserialize
 from ...common.ignoring import ignoring, log_ignored
@@ -66,6 +66,7 @@ class DrainRecord(ExitStack):
     :param discard: whether to go on if the record or the journal cannot be read.
     :ivar journal: the state in this controller's journal.
     :ivar found: the record at the start, if there was one.
+    :ivar failed_starts: the errors about guests that this run could not start.
     :raises Conflict: another run is at work.
     """
 
@@ -85,6 +86,7 @@ class DrainRecord(ExitStack):
         self.records = lease.records if lease is not None else Records(session, place=request.record, folder=folder)
         self.found: WorkRecord | None = None
         self.others: list[WorkRecord] = []
+        self.failed_starts: list[TaskFailed] = []
         self._notes: list[str] = []
         if lease is None:
             records = self.records.all()

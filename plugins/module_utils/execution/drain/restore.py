@@ -30,8 +30,10 @@ from ..executor.journal import Journal
 from ..executor.view import ClusterView
 from ..guest.changes import describe_changes, undo_changes
 from ..guest.paused import resume_left_paused
-from ..guest.stopped import guest_row, read_status, start_left_off, start_stopped
 from ..locate import find_node, read_resources
+from ..node.cordon import FRESH_S
+from ..power.noted import find_left_off, start_noted
+from ..power.recorded import guest_row, read_status, start_left_off, start_stopped
 from .drain import DrainRun
 from .earlier_moves import await_earlier_moves
 from .prepare import planning_snapshots, resolve_guests
@@ -57,7 +59,15 @@ def restore(session: Session, request: DrainRequest, report: Report = SILENT, *,
             result["warnings"] += describe_changes(session, work.record).values()
         if work.record.settled and work.lease is None and not _would_see_earlier_drain(work):
             result["warnings"].append(_no_record_message(work, "were shut down"))
-        return result
+        return _require_all_started(work, result)
+
+
+def _require_all_started(work: DrainRecord, result: dict[str, Any]) -> dict[str, Any]:
+    """Return the result, or raise the failures of starts, which have held nothing else up."""
+    if work.failed_starts:
+        guests = sorted({vmid for error in work.failed_starts for vmid in error.details["guests"]})
+        raise TaskFailed(" ".join(error.message for error in work.failed_starts), **result, guests=guests)
+    return result
 
 
 def _request_for_required_returns(work: DrainRecord, request: DrainRequest) -> DrainRequest | None:
@@ -96,17 +106,20 @@ def bring_back(
         recorded = bool(work.warnings) or not work.record.settled
         result = _return_to_service(work, request, report, check, "partly returned") | {"moves": [], "left": []}
         if not recorded:
+            if result["started"] or work.failed_starts:
+                return _require_all_started(work, result)
             return result | {"warnings": [_nothing_recorded_warning(work)]}
         try:
             result = _move_back(work, request, report, check, result)
         except MobilityError as error:
             changed = result["changed"] or bool(error.details.get("changed"))
             error.details |= {"changed": changed, "started": result["started"]}
+            error.message = " ".join([error.message, *(failure.message for failure in work.failed_starts)])
             raise
         if not check:
             result["warnings"] += still_disabled_warnings(session, work.record)
             result["warnings"] += describe_changes(session, work.record).values()
-        return result
+        return _require_all_started(work, result)
 
 
 def abandon(session: Session, request: DrainRequest, report: Report = SILENT, *, check: bool = False) -> dict[str, Any]:
@@ -134,6 +147,7 @@ def abandon(session: Session, request: DrainRequest, report: Report = SILENT, *,
         warnings = work.warnings
         try:
             result["started"] = _start_stopped_guests(work, seen, report, check)
+            warnings += [error.message for error in work.failed_starts]
             if not check:
                 start_left_off(session, work.require_lease(), report)
                 warnings += undo_changes(work.require_lease(), report).warnings
@@ -198,17 +212,46 @@ def _return_to_service(
 def _start_stopped_guests(
     work: DrainRecord, seen: Resources, report: Report, check: bool, *, but: Collection[int] = ()
 ) -> list[dict[str, Any]]:
-    """Start the guests that the drain has shut down, unless in check mode, and return their rows."""
-    if check or not work.record.stopped:
-        rows = [guest_row(guest, "stopped") for item in work.record.stopped if (guest := seen.guest(item.vmid))]
+    """Start the guests that the drain has shut down, unless in check mode, and return the rows of those that run.
+
+    ``work.failed_starts`` gets the failures.
+    """
+    failed = {vmid for error in work.failed_starts for vmid in error.details["guests"]}
+    recorded = {debt.vmid for debt in work.record.stopped} | failed
+    concerned = work.record.homes.keys() - set(but)
+    noted = find_left_off(
+        work.records,
+        lambda guest: guest.vmid not in recorded and (guest.node == work.subject or guest.vmid in concerned),
+        check=check,
+        fresh=FRESH_S,
+    )
+    if check:
+        guests = [*filter(None, (seen.guest(debt.vmid) for debt in work.record.stopped)), *noted]
+        rows = [guest_row(guest, "stopped") for guest in guests]
     else:
-        rows = start_stopped(work.session, work.require_lease(), but=but, proofs=work.proofs)
-        if work.journal.journal.events:
-            for row in work.journal.off:
-                work.journal.note("started", vmid=row["vmid"])
+        rows = _start_recorded_guests(work, {*but, *failed}) if work.record.stopped else []
+        starts = start_noted(work.records, noted)
+        rows += [guest_row(guest, "started") for guest in starts.started]
+        if starts.failure:
+            vmids = [guest.vmid for guest in noted if guest not in starts.started]
+            work.failed_starts.append(TaskFailed(starts.failure, guests=vmids))
     state = "will be started" if check else "is running again"
     for row in rows:
         report.say(f"  {label_of(row)}  {state}")
+    return rows
+
+
+def _start_recorded_guests(work: DrainRecord, but: Collection[int]) -> list[dict[str, Any]]:
+    """Start the guests of the record, and return the rows of those that run."""
+    try:
+        rows = start_stopped(work.session, work.require_lease(), but=but, proofs=work.proofs)
+    except TaskFailed as error:
+        work.failed_starts.append(error)
+        rows = error.details.pop("started")
+    started = {row["vmid"] for row in rows}
+    for row in work.journal.off:
+        if row["vmid"] in started:
+            work.journal.note("started", vmid=row["vmid"])
     return rows
 
 

@@ -7,15 +7,19 @@ from __future__ import annotations
 from contextlib import closing
 from dataclasses import replace
 
+from ...api.errors import MobilityError, TransientError
 from ...checks.pinned import STAYING_IS_SHORTER
 from ...common.codec import serialize
+from ...common.ignoring import ignoring
 from ...common.propstring import natural_sort_key
 from ...planning.drain import plan_drain
 from ...planning.placement.plan import Fate, Move
 from ...planning.placement.progress import FAILED, MAINTENANCE
 from ...planning.placement.relaxing import with_rules_as_preferences
 from ...work.engine import poll_until_over
+from ...work.owner import NotOwner
 from ...work.report import Report, Row
+from ...work.steps import StepRunner
 from ..executor.arrivals import Arrivals
 from ..executor.ha_rules import disable_rules
 from ..executor.moves import PATIENCE, StepMoves
@@ -24,11 +28,12 @@ from ..executor.state import RunState
 from ..executor.view import ClusterView
 from ..guest.discs import take_out
 from ..locate import LIST_LAG_S
+from ..power.reading import POLL
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
 from .record import DrainRecord
 from .request import DrainRequest
 from .result import total_progress_row
-from .stop import POLL, Shutdowns
+from .stop import Shutdowns
 from .time_left import TimeLeft
 
 ROUNDS = 4
@@ -77,7 +82,7 @@ class DrainStep:
         self.moves.resume()
         self.resumed = state.journal.events[-1]["event"] == "resume"
         self.arrivals = Arrivals(view, state.nodes, 0.0 if self.resumed else self.started + CORDON_LAG_S)
-        self.shutdowns = Shutdowns(self.session, self.lease, state=state, view=view, timeout=request.stop_timeout)
+        self.shutdowns: StepRunner | None = None
         self.time_left = TimeLeft(state)
         self.over = self._moved = False
         self._relaxed: set[str] = set()
@@ -103,11 +108,14 @@ class DrainStep:
             self.over = True
         elif self._moved:
             self._eject_for_maintenance_mode()
-            if self._leaves_shutdowns_to_caller():
-                self.over = True
-                return
-            self.shutdowns.poll()
-            self.over = self.shutdowns.over and (not self.state.stopped or self.arrivals.settled())
+            if self.shutdowns is None:
+                shutdowns = Shutdowns(self.lease, self.state, self.view, timeout=self.request.stop_timeout)
+                due = self._guests_to_shut_down_early() if self.request.stops_later else None
+                self.shutdowns = StepRunner(shutdowns.carry_out(due), over=due == set())
+            if not self.shutdowns.over:
+                self.shutdowns.poll()
+            is_done = not self.state.stopped or bool(self.state.not_stopped)
+            self.over = self.shutdowns.over and (is_done or self.arrivals.settled())
 
     def _eject_for_maintenance_mode(self) -> None:
         """Take the discs out of the VMs that maintenance mode is about to move."""
@@ -117,13 +125,12 @@ class DrainStep:
                 take_out(self.session, entry.guest, entry.move.discs)
                 self._ejected.add(entry.move.id)
 
-    def _leaves_shutdowns_to_caller(self) -> bool:
-        """Return whether the guests that stay run on. Maintenance mode would try to move those under HA."""
-        if not self.request.stops_later:
-            return False
+    def _guests_to_shut_down_early(self) -> set[int]:
+        """Return the guests that cannot run on until the reboot, because maintenance mode would try to move them."""
+        if all(entry.stage != MAINTENANCE for entry in self.state.entries.values()):
+            return set()
         staying = (self.view.guest(stay.guest) for stay in self.state.stays if stay.fate is Fate.STOP)
-        needs_maintenance = any(entry.stage == MAINTENANCE for entry in self.state.entries.values())
-        return not (needs_maintenance and any(guest is not None and guest.managed for guest in staying))
+        return {guest.vmid for guest in staying if guest is not None and guest.managed}
 
     def _relax_rules(self) -> None:
         """Disable the HA rules that forbid moves which are still to come, also by maintenance mode."""
@@ -153,10 +160,17 @@ class DrainStep:
         timeout = self.request.timeout
         # Running moves do not need this run, so it can wait for a while until the cluster answers again.
         with closing(self.moves):
-            if not poll_until_over(
-                self, self.session.clock, started + timeout if timeout else None, self.moves.report, PATIENCE
-            ):
-                raise self.moves.timeout_error(timeout)
+            try:
+                until = started + timeout if timeout else None
+                if not poll_until_over(self, self.session.clock, until, self.moves.report, PATIENCE):
+                    self.moves.finish_restarts()
+                    raise self.moves.timeout_error(timeout)
+            except (NotOwner, TransientError):
+                raise
+            except MobilityError:
+                with ignoring(TransientError):
+                    self.moves.finish_restarts()
+                raise
 
     def _plan_remaining(self) -> bool:
         """Plan for guests that are still on the nodes, and return whether there were any.

@@ -19,9 +19,9 @@ from ...planning.replication.replica_set import JobChange, Settings
 from ...work.engine import wait
 from ...work.owner import NotOwner
 from ..guest.debts import make_debt
-from ..guest.stopped import start_stopped
 from ..locate import find_guest, read_resources
 from ..move.migrate import require_budgets
+from ..power.recorded import start_stopped
 from ..replication import job as replication_job
 from ..replication.read import check_rights
 from ..replication.request import ReplicationRequest

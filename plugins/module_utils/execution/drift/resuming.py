@@ -17,7 +17,7 @@ from ...model.records.record import RecordFlag
 from ...model.records.recovery import holding_recovery_node
 from ...planning.drift.found import REPLICAS, STORAGES
 from ...planning.replication.replica_set import JobChange
-from ..guest.stopped import start_stopped
+from ..power.recorded import start_stopped
 from ..replication.writes import write_job_change
 from .debts import apply_record_of, guest_of, paused_jobs
 from .ha_placement import enabling_steps

@@ -47,7 +47,7 @@ class Casualties:
     def closed(self) -> dict[str, str]:
         """Return the nodes that get no more guests, each with the sentence about the first guest that failed there."""
         entries = reversed(self.state.entries.values())
-        return {entry.target: entry.harm for entry in entries if entry.harm}
+        return {entry.target: why for entry in entries if (why := entry.harm or entry.no_start)}
 
     @property
     def end_of_live_moves(self) -> Finding | None:

@@ -20,7 +20,8 @@ from ...api.errors import Invalid
 from ...compat.drain_journal import current_events
 from ...work.owner import NotOwner
 
-VERSION = 2
+VERSION = 3
+"""Version 3 has the shutdowns of HA-managed guests in the handles of their moves."""
 ADVICE = "Set journal to another file, or give that drain up with state=abandoned."
 
 

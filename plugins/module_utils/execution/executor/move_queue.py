@@ -211,10 +211,11 @@ class MoveQueue:
     ) -> Iterator[tuple[DrainMove, MoveSlots]]:
         """Yield each move that may be requested now, with the slots that it would use when it starts.
 
-        Moves that only the HA manager has to notice copy nothing any more. Those that are over when the HA manager
+        Moves that only the HA manager has to notice copy nothing any more. A guest that has yet to start on its target
+        keeps its slot, so that no other follows one that cannot. Those that are over when the HA manager
         begins free their slots for the moves requested from it; until it begins, other moves may use those slots.
         """
-        going = {number: item for number, item in all_going.items() if not item.landed}
+        going = {number: item for number, item in all_going.items() if not item.landed or item.holds_guest_off}
         pending = {
             number: self.begins[number]
             for number, item in going.items()

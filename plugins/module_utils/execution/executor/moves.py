@@ -21,10 +21,9 @@ from ...model.cluster.condition import Condition
 from ...model.cluster.resources import Guest
 from ...model.moves.move import Mode, MoveFacts
 from ...model.records.guest_changes import merge_changes
-from ...model.records.record import RecordedGuest, merge_recorded_guests
 from ...planning.placement.plan import ParallelLimits
 from ...planning.placement.progress import ALONG, DONE, FAILED, MOVING, SAME_FAILURES, WAITING, DrainMove, cause
-from ...work.engine import WaitNotice, WorkGroup
+from ...work.engine import WaitNotice, WorkGroup, wait
 from ...work.owner import NotOwner
 from ...work.record import Lease
 from ...work.report import Report, Row
@@ -41,6 +40,7 @@ from ..move.request import MoveRequest
 from ..move.restart import make_follower
 from ..move.start import start_move
 from ..node.cordon import FRESH_S
+from ..power.owed import OwedStarts
 from .casualties import Casualties
 from .gate import MoveGate, OverBudget, shorten_refusal
 from .move_queue import MoveQueue
@@ -138,7 +138,7 @@ class StepMoves:
     def _make_follower(self, moving: MoveHandle) -> MoveFollower:
         read_at = self.session.clock.monotonic() - LOG_EVERY + FIRST_LOG
         return make_follower(
-            self.session,
+            OwedStarts(self.view.records, self.lease),
             moving,
             log_every=LOG_EVERY,
             read_at=read_at,
@@ -169,17 +169,42 @@ class StepMoves:
         :raises Conflict: another run or user moves guests off the same nodes, or has taken this work over.
         """
         self._watch_other_runs()
-        for number, follower, error in self.group.poll():
-            self._handle_end(self.state.entries[number], follower, error)
-            self.gate.claims.drop(follower.moving.vmid)
-        self._note_tasks()
+        self._poll_followers()
         self.replicas.poll()
         self._poll_partners()
         if not self.other_runs.waits:
             self.replicas.request_next_syncs()
             self._start_due_moves()
 
+    def finish_restarts(self, cancel_because: str = "") -> None:
+        """Follow the moves whose guests would stay off if the run ended now. No other move is started.
+
+        :param cancel_because: why their migrations are cancelled; empty to let them end.
+        """
+
+        def holding() -> list[MoveFollower]:
+            return [follower for follower in self.followers.values() if follower.holds_guest_off]
+
+        def are_over() -> bool:
+            if self.lease is not None:
+                self.lease.keep_alive()
+            self._poll_followers()
+            self.report.show(self.rows())
+            return not holding()
+
+        if cancel_because:
+            for follower in holding():
+                follower.call_off(cancel_because)
+        if holding():
+            wait(are_over, self.session.clock, None, POLL, "the guests that are off for their migration")
+
     # ------------------------------------------------------------ looking
+
+    def _poll_followers(self) -> None:
+        for number, follower, error in self.group.poll():
+            self._handle_end(self.state.entries[number], follower, error)
+            self.gate.claims.drop(follower.moving.vmid)
+        self._note_tasks()
 
     def _require_lease(self, fresh: float = 0.0) -> None:
         if self.lease is not None:
@@ -216,6 +241,8 @@ class StepMoves:
         if isinstance(error, TransientError):
             # No API host has answered for minutes. Once one does, the move or its outcome is found again.
             self._postpone(entry, "nobody answers")
+        elif isinstance(error, NotOwner):
+            raise error
         elif error is not None:
             # A backup takes each guest once, so a second failure has another cause.
             may_wait = not self.exact and entry.move.id not in self._overtaken
@@ -284,6 +311,9 @@ class StepMoves:
         status, node = error.details.get("status"), error.details.get("node")
         if ran and status == "stopped":
             self._record_owed_start(entry)
+        if error.details.get("no_start"):
+            self.state.change(entry, no_start=f"{entry.move.label} did not start on {entry.target}")
+            self._limit_harm(entry)
         self.state.change(
             entry,
             stage=WAITING,
@@ -302,7 +332,7 @@ class StepMoves:
         # Nobody has started it again, or it has left its node and the one that it is on does not answer.
         lost = (ran and status == "stopped") or (status == "unknown" and node != entry.move.source)
         lost |= status == "paused" and node != entry.move.source
-        lost |= bool(entry.harm)
+        lost |= bool(entry.harm or error.details.get("left_off") or error.details.get("killed"))
         # Other targets are only tried because of the first failure, unless this one has left the guest worse off.
         if entry.error is None or lost or error.details.get("halted"):
             entry.error = error
@@ -319,16 +349,16 @@ class StepMoves:
         """Report a guest that has failed, and call off the live moves that are in the same danger."""
         ended = self.casualties.end_of_live_moves
         what = "No more VMs are moved live" if ended else f"No more guests are sent to {harmed.target}"
-        self.report.say(f"  {harmed.harm}. {what}.", "red")
+        harm = harmed.harm or harmed.no_start
+        self.report.say(f"  {harm}. {what}.", "red")
         for follower in self.followers.values():
             if not follower.moving.adopted and (ended or follower.moving.target == harmed.target):
-                follower.call_off(ended.message if ended else harmed.harm)
+                follower.call_off(ended.message if ended else harm)
 
     def _record_owed_start(self, entry: DrainMove) -> None:
         """Record a guest that a failed move has left off, so that the next run or the return starts it."""
         if self.lease is not None:
-            debt = RecordedGuest(entry.move.guest, entry.move.source)
-            self.lease.save(stopped=merge_recorded_guests(self.lease.record.stopped, [debt]))
+            OwedStarts(self.view.records, self.lease).keep(entry.guest)
 
     def _give_up(self, entry: DrainMove, why: str) -> None:
         """Mark a move as failed for good, and report it."""
@@ -482,7 +512,7 @@ class StepMoves:
                 for partner in self.state.entries.values():
                     if partner.stage == ALONG and partner.move.along == moving.vmid:
                         take_out(self.session, partner.guest, partner.move.discs)
-                start_move(self.session, self.request, moving, decision.known)
+                start_move(self.session, self.request, moving, decision.known, decision.partners)
             except NotOwner:
                 raise
             except (Locked, TransientError) as error:

@@ -214,7 +214,8 @@ class _BatchMove:
         until = self.started + request.timeout if request.timeout else None
         try:
             with closing(moves):
-                poll_until_over(moves, session.clock, until, self.report, OUTAGE)
+                if not poll_until_over(moves, session.clock, until, self.report, OUTAGE):
+                    moves.finish_restarts(unfinished.message if request.on_timeout == "cancel" else "")
         except TransientError as silence:
             unfinished = silence
         for number in list(moves.followers):

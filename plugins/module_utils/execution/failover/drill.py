@@ -23,9 +23,9 @@ from ...work.engine import WorkGroup, poll_until_over
 from ...work.report import Report, Row, label_of
 from ...work.steps import StepRunner, Steps
 from ..guest.proofs import Proofs
-from ..guest.start import POLL
 from ..locate import find_guest, read_resources
 from ..node.host import Host
+from ..power.reading import POLL
 from ..rights import read_rights, require_privileges
 from ..selector import Selector
 from ..snapshot.networks import bridges_of

@@ -21,7 +21,8 @@ from ...planning.placement.grade import nodes_with_worse_copy
 from ...work.report import Report
 from ...work.steps import Steps
 from ..guest.boot import Boot, container_command
-from ..guest.start import POLL
+from ..power.reading import POLL
+from ..power.start import start_and_watch
 from ..replication.read import read_replicas
 from .drill_replication import CatchUp, catch_up
 from .drill_steps import Site
@@ -97,7 +98,7 @@ class GuestDrill:
             windows=item.settings.get("ostype", "").startswith("w"),
             inside=None if is_vm else self._run_in_container,
         )
-        result = yield from boot.start()
+        result = yield from start_and_watch(boot)
         empty = is_vm and result.state != "booted" and found_no_system(result.read)
         only_suspected = is_vm and result.problem and not (empty or self.proof or item.agent)
         if only_suspected and not self._original_reads_and_writes():

@@ -12,7 +12,7 @@ from ...api.replication_log import read_failure
 from ...model.cluster.resources import Guest
 from ...model.replication.jobs import ReplicationJob
 from ...work.steps import Steps
-from ..guest.start import POLL
+from ..power.reading import POLL
 from .drill_steps import Site
 
 PATIENCE = 600.0

@@ -15,9 +15,9 @@ from ...api.errors import ApiError, NotFound, TaskFailed
 from ...common.ignoring import log_ignored
 from ...planning.failover.drill import drill_guest_marker
 from ...work.steps import ClusterSteps, Steps
-from ..guest.start import POLL
 from ..node.host import Host
 from ..node.shell import ssh_command_to_node
+from ..power.reading import POLL
 from ..volume_gate import require_vmid_unused
 
 PATIENCE = 120.0

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Starts a guest, and waits until it proves that it has booted."""
+"""Waits until a guest that was started proves that it has booted."""
 
 from __future__ import annotations
 
@@ -14,8 +14,8 @@ from ...common.ignoring import ignoring, log_ignored
 from ...model.guests.boot import boot_problem, disk_counter, found_no_system
 from ...work.steps import ClusterSteps, Steps
 from .find import locate_with_status
-from .start import POLL, start_guest
 
+POLL = 3.0
 STILL = 60.0
 """Seconds for which a guest is watched that has nothing to prove that it has booted."""
 _NO_SYSTEMD = "[ ! -d /run/systemd/system ]"
@@ -55,7 +55,7 @@ class BootResult:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Boot:
-    """Starts one guest, and watches whether it boots.
+    """Watches whether one guest boots.
 
     :ivar path: the API path of the guest.
     :ivar proof: a port, or a command that must succeed in it; by default the guest agent has to answer, or the services
@@ -73,12 +73,6 @@ class Boot:
     agent: bool = False
     windows: bool = False
     inside: Callable[[str], None] | None = None
-
-    def start(self) -> Steps:
-        """Start the guest, watch it boot, and return a :class:`BootResult`."""
-        began = self.cluster.session.clock.monotonic()
-        yield from start_guest(self.cluster, self.path)
-        return (yield from self.watch(began))
 
     def watch(self, began: float) -> Steps:
         """Poll the guest until it proves that it has booted or time is up; return a :class:`BootResult`.

@@ -125,7 +125,11 @@ def run_with_closing_look(session: Session, start: GuestStart, work: Callable[[]
     except MobilityError as error:
         touched = bool(session.written.made) or not error.is_refusal
         failed = GuestStart(
-            start.guest, start.ran and touched, arrived=False, move_failed=isinstance(error, TaskFailed)
+            start.guest,
+            start.ran and touched,
+            arrived=False,
+            move_failed=isinstance(error, TaskFailed),
+            left_off=bool(error.details.get("left_off")),
         )
         add_closing_look_to_error(session, error, failed)
         raise

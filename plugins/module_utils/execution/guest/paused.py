@@ -48,13 +48,13 @@ class Repairs:
 
 @contextmanager
 def noting_running_vms(session: Session, guests: Iterable[Guest]) -> Iterator[None]:
-    """Note the VMs that run, during moves that have no record of work. The note stays if these are interrupted.
+    """Note the guests that run, during moves that have no record of work. The note stays if these are interrupted.
 
     It is a file, because a single move is not worth two writes to the cluster's file of users and permissions.
     """
-    vmids = tuple(sorted(guest.vmid for guest in guests if guest.type == "qemu" and guest.status == "running"))
+    vmids = tuple(sorted(guest.vmid for guest in guests if guest.status == "running"))
     lease = None
-    # Without the note, the next run names such a VM instead of resuming it.
+    # Without the note, the next run names such a guest instead of resuming or starting it.
     with ignoring(MobilityError):
         if vmids:
             records = Records(session, place="file")
@@ -77,7 +77,7 @@ def resume_left_paused(records: Records, guests: Iterable[Guest], *, check: bool
     paused = [guest for guest in guests if guest.status == "paused" and not guest.lock]
     if not paused:
         return repairs
-    noted, seen = _noted_as_running(records), read_resources(session)
+    noted, seen = noted_as_running(records), read_resources(session)
     online = [node.name for node in seen.nodes if node.online]
     for guest in paused:
         found, by_a_move = left_paused_finding(guest), paused_by_moves(session, seen, [guest])
@@ -107,7 +107,7 @@ def finish_without_move(session: Session, guest: Guest, result: dict[str, Any], 
     return run_with_closing_look(session, GuestStart(guest, ran=False), repair)
 
 
-def _noted_as_running(records: Records) -> set[int]:
+def noted_as_running(records: Records) -> set[int]:
     """Return the VMIDs that records and recent notes list as having run."""
     found: set[int] = set()
     for record in records.all():

@@ -42,6 +42,7 @@ class Proofs:
     :ivar timeout: the seconds that each guest has to pass its proof.
     :ivar inside: a function that runs a command in a container; None for work that has no shell on the nodes.
     :ivar failing: guests that did not pass before the work, and so have nothing to prove after it.
+    :ivar budget_tags: the tags of ``max_down``, in lower case.
     """
 
     usual: str = ""
@@ -49,6 +50,7 @@ class Proofs:
     timeout: float = 300.0
     inside: Inside | None = None
     failing: frozenset[int] = frozenset()
+    budget_tags: frozenset[str] = frozenset()
 
     @classmethod
     def from_options(cls, options: Mapping[str, Any]) -> Proofs:
@@ -57,7 +59,12 @@ class Proofs:
             usual=options.get("proof") or "",
             by_tag=options.get("proof_by_tag") or {},
             timeout=NO_PROOFS.timeout if timeout is None else timeout,
+            budget_tags=frozenset(str(tag).strip().lower() for tag in options.get("max_down") or ()),
         )
+
+    def is_in_budget(self, guest: Guest) -> bool:
+        """Return whether ``max_down`` counts on the guest."""
+        return not self.budget_tags.isdisjoint(map(str.lower, guest.tags))
 
     def for_tags(self, tags: Collection[str]) -> str:
         """Return the first proof of ``by_tag`` whose tag is among these, otherwise the usual one."""

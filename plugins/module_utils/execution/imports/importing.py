@@ -34,8 +34,9 @@ from ...work.record import Lease
 from ...work.report import Report, Row
 from ...work.steps import ClusterSteps, Steps
 from ..guest.boot import Boot
-from ..guest.start import POLL
 from ..node.cordon import require_in_service, require_uncordoned
+from ..power.reading import POLL
+from ..power.start import start_and_watch
 from .existing import ImportedVms, copied_disks, may_be_used, why_disks_may_be_outdated
 from .live_lock import acquire_lock, remove_stale_lock
 from .prepare import ImportPlan
@@ -429,7 +430,7 @@ class VmImport:
             if running:
                 result = yield from boot.watch(session.clock.monotonic())
             else:
-                result = yield from boot.start()
+                result = yield from start_and_watch(boot)
         except (ApiError, TaskFailed) as failure:
             if not _OVERTAKEN.search(failure.message):
                 raise

@@ -10,7 +10,7 @@ from ...common.ignoring import ignoring, log_ignored
 from ...work.owner import require_controller
 from ...work.record import Records
 from ...work.steps import ClusterSteps, Steps
-from ..guest.start import POLL
+from ..power.reading import POLL
 
 LOCK_KIND = "import"
 """The kind of the record that only serves as the lock: it never holds anything to finish."""

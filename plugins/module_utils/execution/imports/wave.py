@@ -23,7 +23,7 @@ from ...work.report import Report, Row
 from ...work.steps import ClusterSteps, StepRunner
 from ..changes import refuse_blocking, warnings_of
 from ..guest.closing import take_closing_look
-from ..guest.start import POLL
+from ..power.reading import POLL
 from ..rights import read_rights, require_privileges
 from .importing import VmImport
 from .prepare import ImportPlan, ImportPlanner

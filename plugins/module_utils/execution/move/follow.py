@@ -12,9 +12,10 @@ from ...api.errors import ApiError, MaybeSent, TransientError
 from ...api.progress import Phase
 from ...api.upid import Upid
 from ...common.ignoring import log_ignored
+from ...model.cluster.resources import Guest
 from ...model.moves.move import Mode
 from ...work.report import Row
-from ...work.steps import ClusterSteps, StepRunner, Steps
+from ...work.steps import ClusterSteps, StepRunner
 from ..guest.proofs import Inside, Proofs
 from . import outcome
 from .observe import POLL, MoveObserver
@@ -48,6 +49,27 @@ class MoveFollower(MoveObserver):
         """
         if self._proving is not None:
             return self._proving.poll()
+        if self.follow_task() and self.moving.proof:
+            self._proving = StepRunner(self.proofs.require(ClusterSteps(self.session), self.arrived_guest))
+
+    @property
+    def proofs(self) -> Proofs:
+        return Proofs(self.moving.proof, timeout=self.moving.proof_s, inside=self.inside)
+
+    @property
+    def arrived_guest(self) -> Guest:
+        return replace(self.moving.guest, node=self.moving.target)
+
+    @property
+    def holds_guest_off(self) -> bool:
+        """Whether a guest stays off if the move is no longer followed."""
+        return False
+
+    def follow_task(self) -> bool:
+        """Look at the migration once, cancel it if needed, and return whether the guest has arrived.
+
+        :raises MobilityError: the move has failed.
+        """
         if self.moving.max_pause_ms or self._danger:
             self.log_every = 0.0
         verdict = self.observe()
@@ -59,13 +81,7 @@ class MoveFollower(MoveObserver):
             self._cancel_for_pause()
         if self._danger and verdict.state is MoveState.GOING:
             self._cancel_for_danger()
-        if verdict.state is MoveState.DONE and self.moving.proof:
-            self._proving = StepRunner(self.proof_steps())
-
-    def proof_steps(self) -> Steps:
-        """Return the steps that wait for the proof of the guest on its target."""
-        proofs = Proofs(self.moving.proof, timeout=self.moving.proof_s, inside=self.inside)
-        return proofs.require(ClusterSteps(self.session), replace(self.moving.guest, node=self.moving.target))
+        return verdict.state is MoveState.DONE
 
     def call_off(self, why: str) -> None:
         """Cancel a live move as soon as it has a task, unless it has come to the switch. The VM stays on its source."""
@@ -136,7 +152,7 @@ class MoveFollower(MoveObserver):
         row: dict[str, Any] = {
             "vmid": moving.vmid,
             "name": moving.name,
-            "state": self.verdict.state.value,
+            "state": (MoveState.DONE if self.over else MoveState.GOING).value,
             "source": moving.source,
             "target": moving.target,
             "ha": moving.ha,
@@ -145,9 +161,9 @@ class MoveFollower(MoveObserver):
             "progress": self.progress.values(),
         }
         if self._proving is not None and not self.over:
-            row |= {"state": MoveState.GOING.value, "waiting_for": f"the proof {moving.proof}"}
-        elif self.waiting_for:
-            row |= {"state": MoveState.GOING.value, "waiting_for": self.waiting_for}
+            row["waiting_for"] = f"the proof {moving.proof}"
+        elif self.waiting_for and not self.over:
+            row["waiting_for"] = self.waiting_for
         if self.over:
             row |= {"downtime_ms": self.progress.downtime_ms, "duration_s": outcome.move_duration_s(self)}
         return [row]

@@ -45,7 +45,13 @@ class MoveHandle:
         move.
     :ivar proof: the proof that the guest has to pass on the target, within ``proof_s`` seconds; see :class:`Proofs`.
     :ivar discs: the discs that are taken out before the move, by drive.
-    :ivar parameters: the parameters of the migration, if that follows a shutdown of at most ``stop_timeout`` seconds.
+    :ivar parameters: the parameters of the migration, if that follows a shutdown.
+    :ivar stop_timeout: the seconds that the guest's own option ``startup`` gives its shutdown.
+    :ivar shutdowns: the guests that are shut down before the migration, by their ID in HA, each with the value of
+        :func:`chosen_limit_s`. HA takes the others along with this one.
+    :ivar ha_starts: whether HA was told to start those guests when they have arrived.
+    :ivar agent: whether the guest agent has answered before the shutdown.
+    :ivar in_budget: whether ``max_down`` counts on the guest.
     """
 
     vmid: int
@@ -82,6 +88,10 @@ class MoveHandle:
     discs: dict[str, str] = field(default_factory=dict)
     parameters: dict[str, Any] = field(default_factory=dict)
     stop_timeout: int = 0
+    shutdowns: dict[str, int] = field(default_factory=dict)
+    ha_starts: bool = False
+    agent: bool = False
+    in_budget: bool = False
 
     @classmethod
     def of(cls, guest: Guest, target: str, *, mode: Mode, was_running: bool, ha: bool) -> MoveHandle:
@@ -119,8 +129,8 @@ class MoveHandle:
 
     @property
     def restarted_by_us(self) -> bool:
-        """Whether the shutdown and the start are requests of their own, and not the HA manager's work."""
-        return self.restarts_vm and not self.ha
+        """Whether the guest arrives stopped, and only starts if the run that follows the move asks for it."""
+        return (self.restarts_vm and not self.ha) or (bool(self.shutdowns) and not self.ha_starts)
 
     @property
     def start(self) -> GuestStart:

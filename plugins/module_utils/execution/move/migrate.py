@@ -23,17 +23,20 @@ from ...planning.placement.budgets import budget_refusals
 from ...planning.placement.policy import Policy
 from ...work.claims import Claims
 from ...work.engine import poll_until_over
+from ...work.engine import wait as wait_until
+from ...work.record import Records
 from ...work.report import SILENT, Report
 from ..guest.closing import add_closing_look_to_error, run_with_closing_look
 from ..guest.paused import finish_without_move, noting_running_vms
 from ..locate import find_guest, read_resources
 from ..node.cordon import require_in_service
+from ..power.owed import OwedStarts
 from ..replication.read import check_rights
 from ..rights import read_rights, require_privileges
 from . import outcome
 from .admission import MustWait, admit, claim_of, wait_for_partners, wait_if_space_is_unsure, waiting_if_others_block
 from .budgets import find_exceeded_budget
-from .follow import MoveFollower
+from .follow import POLL, MoveFollower
 from .handle import MoveHandle
 from .policy import read_proofs, resolve_placement
 from .prepare import MoveContext, MoveDecision, decide_move
@@ -204,17 +207,19 @@ def _start_and_follow(
     if decision.start:
         try:
             _sync_replica(session, request, decision, report)
-            session.retry(lambda: start_move(session, request, moving, decision.known))
+            session.retry(lambda: start_move(session, request, moving, decision.known, decision.partners))
         except MobilityError as error:
             if isinstance(error, Locked) and not decide_move(session, request).start:
                 raise _Overtaken(error) from None
             raise outcome.add_guest_location(decision, error) from None
     result = outcome.initial_result(decision)
     report.findings(result["findings"])
+    follower = make_follower(OwedStarts(Records(session)), moving)
     if not wait:
+        finish_restart(follower, report)
         return result | {"follow": moving.as_dict()}
     try:
-        result |= follow_to_end(make_follower(session, moving), request.timeout, request.on_timeout, report)
+        result |= follow_to_end(follower, request.timeout, request.on_timeout, report)
     except TaskFailed as failure:
         if LOCK_IS_TAKEN not in failure.message:
             raise
@@ -231,10 +236,26 @@ def follow_to_end(follower: MoveFollower, timeout: float, on_timeout: str, repor
     deadline = follower.moving.asked_at + timeout if timeout else None
     try:
         if not poll_until_over(follower, follower.session.clock, deadline, report):
+            if on_timeout == "cancel" and follower.holds_guest_off:
+                follower.call_off(f"it did not end within {timeout:g} s")
+            finish_restart(follower, report)
+        if not follower.over:
             outcome.handle_timeout(follower, timeout, on_timeout == "cancel")
     except TransientError as silence:
         raise outcome.lost_contact_error(follower, silence) from None
     return outcome.success_values(follower)
+
+
+def finish_restart(follower: MoveFollower, report: Report) -> None:
+    """Follow a move for as long as its guest would stay off without this run, whatever the time limit is."""
+
+    def needs_no_run() -> bool:
+        follower.poll()
+        report.show(follower.rows())
+        return not follower.holds_guest_off
+
+    if follower.holds_guest_off:
+        wait_until(needs_no_run, follower.session.clock, None, POLL, f"the restart of {follower.moving.label}")
 
 
 def require_budgets(seen: Resources, policy: Policy, guest: Guest, mode: Mode) -> None:

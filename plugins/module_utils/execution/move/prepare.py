@@ -87,6 +87,11 @@ class MoveDecision:
         """Whether the move has yet to be started."""
         return self.facts is not None
 
+    @property
+    def partners(self) -> tuple[str, ...]:
+        """The IDs in HA of the guests that HA takes along."""
+        return tuple(self.facts.precondition.dependents) if self.facts is not None and self.facts.managed else ()
+
 
 @dataclass(frozen=True, slots=True)
 class MoveContext:
@@ -126,6 +131,7 @@ def decide_move(session: Session, request: MoveRequest, around: MoveContext | No
         if decision.moving.ran:
             request.proofs.require_possible([guest])
             decision.moving.proof, decision.moving.proof_s = request.proofs.of(guest), request.proofs.timeout
+            decision.moving.in_budget = request.proofs.is_in_budget(guest)
     return decision
 
 

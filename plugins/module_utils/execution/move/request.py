@@ -13,6 +13,7 @@ from ...api.connection import Connection
 from ...api.errors import Invalid, Unsupported
 from ...checks.judge import move_kinds
 from ...model.cluster.resources import Guest
+from ...model.guests.startup import STOP_TIMEOUT_S
 from ...planning.placement.options import storage_map
 from ..common_options import build_request, check_minimum, parse_accept, unique_names
 from ..guest.proofs import Proofs
@@ -56,7 +57,7 @@ RESTRICTIONS = (
     Restriction("migration_type", only_for="qemu", essential=True),
     Restriction("migration_network", only_for="qemu", essential=True),
     Restriction("with_conntrack_state", only_for="qemu"),
-    Restriction("restart_timeout", only_for="lxc", any_restart=True),
+    Restriction("restart_timeout", only_for="lxc", ignored_by_ha=False, any_restart=True),
     Restriction("with_local_disks"),
 )
 
@@ -85,6 +86,7 @@ class MoveRequest:
     with_conntrack_state: bool | None = None
     conntrack_if_supported: bool = False
     restart_timeout: int | None = None
+    stop_timeout: float = STOP_TIMEOUT_S
     sync_first: bool | None = None
     sync_max_age: int = 900
     preflight: str = "enforce"

@@ -1,131 +1,363 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Moves a VM with a restart: shut it down, move it, start it. Only for HA has Proxmox VE one request for that.
+"""Follows a restart migration: what happens while the guest is off. ``power`` shuts it down and starts it.
 
 Each step first looks at how things stand, so that another process can go on from the same handle.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from typing import Any
 
 from ...api import read
-from ...api.errors import MaybeSent, MobilityError, NotFound, TaskFailed, TransientError
-from ...api.session import Session
+from ...api.errors import MaybeSent, MobilityError, PermissionDenied, TaskFailed, TransientError
+from ...api.upid import Upid
 from ...common.ignoring import ignoring
+from ...model.cluster.resources import Guest
+from ...model.moves.move import Mode
+from ...work.owner import NotOwner
 from ...work.steps import ClusterSteps, StepRunner, Steps
 from ..guest.find import read_guest_now
-from ..guest.start import start_guest
-from ..guest.stopped import is_stopping
-from . import outcome
+from ..locate import read_resources
+from ..power.booted import agent_answers, await_boot
+from ..power.comeback import bring_back, commands_to_start, may_go_off_warning
+from ..power.owed import OwedStarts
+from ..power.reading import is_stuck_container, read_power
+from ..power.shutdown import MORE_TIME, shut_down
+from ..power.start import QUEUED_S, await_power, failed_start_error, request_start
 from .follow import POLL, MoveFollower
 from .handle import MoveHandle
 from .outage import restart_outage_s
-from .start import send_migration
-from .verdict import MoveState
+from .start import ask_ha_manager, send_migration
+from .verdict import MoveState, MoveVerdict
+from .way_back import migrate_back
 
-_SLACK_S = 30.0
-"""Seconds to wait for the end of a shutdown beyond its own time limit."""
+_UNLOCK_S = 60.0
+"""Seconds to wait for a failed migration to let go of its guest."""
 
 
-def make_follower(session: Session, moving: MoveHandle, **settings: Any) -> MoveFollower:
+def make_follower(owed: OwedStarts, moving: MoveHandle, **settings: Any) -> MoveFollower:
     """Return the follower of a move that this run is responsible for."""
-    kind = RestartFollower if moving.restarted_by_us else MoveFollower
-    return kind(session, moving, **settings)
+    session = owed.records.session
+    if moving.restarted_by_us and not moving.shutdowns:
+        # The handle is from a journal of 1.4.0.
+        moving.shutdowns = {moving.sid: moving.stop_timeout}
+    is_own_restart = moving.mode == Mode.RESTART.value and not moving.adopted
+    if moving.shutdowns or is_own_restart:
+        return RestartFollower(session, moving, owed=owed, **settings)
+    return MoveFollower(session, moving, **settings)
 
 
-@dataclass(slots=True)
+@dataclass(slots=True, kw_only=True)
 class RestartFollower(MoveFollower):
-    """Carries a VM through its shutdown, its move and its start. After a failure, it starts the VM where it is."""
+    """Carries a guest through its shutdown, its migration and its boot. After a failure, it starts the guest.
 
+    :ivar is_sent: whether the migration was requested.
+    """
+
+    owed: OwedStarts
+    is_sent: bool = False
     _steps: StepRunner | None = None
+    _failure: MobilityError | None = None
+    _is_started: bool = False
+    _is_up: bool = False
 
     @property
     def over(self) -> bool:
-        return self._steps is not None and self._steps.over
+        return self._is_up
+
+    @property
+    def holds_guest_off(self) -> bool:
+        is_recovering = self._steps is not None and self.verdict.state is not MoveState.DONE
+        return not self._is_started and (self.moving.restarted_by_us or is_recovering)
 
     def poll(self) -> None:
-        self._steps = self._steps or StepRunner(self._restart(ClusterSteps(self.session)))
+        if self._failure is not None:
+            raise self._failure
+        if self._steps is None:
+            self._steps = self._next_steps()
+        if self._steps is None:
+            return
         try:
             self._steps.poll()
-        except MobilityError:
+        except MobilityError as error:
             # Steps that have failed would seem to be over at the next poll.
-            self._steps = None
+            self._failure = error
             raise
+        if self._steps.over:
+            self._steps = None
 
     def pause(self) -> float:
-        return self._steps.pause() if self._steps is not None else 0.0
+        return self._steps.pause() if self._steps is not None else MoveFollower.pause(self)
 
-    def _restart(self, cluster: ClusterSteps) -> Steps:
+    def call_off(self, why: str) -> None:
+        """Start the guest where it is, unless its migration has come to its end."""
+        if self.moving.restarted_by_us and not self.called_off:
+            self._danger = why
+
+    def _next_steps(self) -> StepRunner | None:
+        """Return what has to be done now; None while the migration runs."""
+        cluster = ClusterSteps(self.session)
+        if self.moving.shutdowns and not self.is_sent:
+            return StepRunner(self._send(cluster))
+        try:
+            return StepRunner(self._arrive(cluster)) if self.follow_task() else None
+        except TransientError:
+            raise
+        except MobilityError as error:
+            return StepRunner(self._recover(cluster, error))
+
+    @contextmanager
+    def _waiting(self, what: str) -> Iterator[None]:
+        self.waiting_for = what
+        try:
+            yield
+        finally:
+            self.waiting_for = ""
+
+    # ------------------------------------------------------------ before the migration
+
+    def _send(self, cluster: ClusterSteps) -> Steps:
+        """Shut the guests down and request the migration, unless an earlier run has."""
+        moving = self.moving
+        try:
+            guests = yield from cluster.ask(self._read_guests)
+            if not (yield from cluster.ask(self._was_sent)):
+                with self._waiting("its shutdown"):
+                    yield from self._shut_down(cluster, guests)
+                yield from cluster.ask(self._request_migration)
+            if moving.ha and not any(self.owed.discs_due(replace(guest, node=moving.target)) for guest in guests):
+                yield from self._leave_start_to_ha(cluster, guests)
+        except NotOwner:
+            raise
+        except MobilityError as error:
+            yield from self._recover(cluster, self._error(error.message, **error.details))
+        self.is_sent = True
+
+    def _read_guests(self) -> list[Guest]:
+        """Return the guests that are shut down for the move, wherever they are."""
+        return [guest for guest in read_resources(self.session).guests if guest.sid in self.moving.shutdowns]
+
+    def _was_sent(self) -> bool:
         moving = self.moving
         if moving.task is None:
-            yield from cluster.ask(self._find_migration_task, 0)
-        if moving.task is None:
+            self._find_migration_task(0)
+        if moving.task is not None or not moving.ha:
+            return moving.task is not None
+        service = read.ha_manager(self.session).services.get(moving.sid)
+        return service is not None and moving.target in (service.node, service.destination)
+
+    def _shut_down(self, cluster: ClusterSteps, guests: list[Guest]) -> Steps:
+        session, moving = self.session, self.moving
+        power = yield from cluster.ask(read_power, session, moving.guest)
+        moving.agent |= power.has_agent and not moving.proof and agent_answers(session, power.guest)
+        for guest in guests:
+            self.notes += yield from cluster.ask(self.owed.add, guest)
+        lanes = {guest.vmid: shut_down(cluster, guest, moving.shutdowns[guest.sid]) for guest in guests}
+        errors = yield from cluster.side_by_side(lanes)
+        for guest in guests:
+            if error := errors.get(guest.vmid):
+                partner = "" if guest.vmid == moving.vmid else f"{guest.label} has to move along, but "
+                raise TaskFailed(partner + error.message, **error.details)
+        if moving.ha:
+            # HA forgets a request that it gets before it has noticed the end of the shutdown.
+            for guest in guests:
+                yield from await_power(cluster, guest, lambda now: now.guest.hastate != "request_stop", QUEUED_S)
+        if self._danger:
+            raise TaskFailed(f"it was cancelled, because {self._danger}")
+
+    def _request_migration(self) -> None:
+        moving = self.moving
+        self.owed.check()
+        if moving.ha and moving.restarts_vm:
+            ask_ha_manager(self.session, moving, "relocate", {})
+        else:
+            send_migration(self.session, moving, moving.parameters, frozenset())
+
+    def _leave_start_to_ha(self, cluster: ClusterSteps, guests: list[Guest]) -> Steps:
+        """Set the HA state to started while the migration is queued. HA then starts without rebalancing first."""
+        if self.moving.request_task is not None:
+            yield from cluster.follow(self.moving.request_task)
+        for guest in guests:
+            stopped = replace(guest, status="stopped")
             try:
-                yield from self._shut_down(cluster)
-                yield from cluster.ask(send_migration, self.session, moving, moving.parameters, frozenset())
+                if task := (yield from cluster.ask(request_start, self.session, stopped)):
+                    yield from cluster.follow(task)
+            except NotOwner:
+                raise
+            except MobilityError:
+                # It is started after its arrival instead.
+                return
+        self.moving.ha_starts = True
+        for guest in guests:
+            self.owed.settle(guest)
+
+    # ------------------------------------------------------------ after it
+
+    def _arrive(self, cluster: ClusterSteps) -> Steps:
+        """Start the guest on its target if nobody else does, and wait until it has booted."""
+        moving = self.moving
+        if moving.restarted_by_us:
+            try:
+                with self._waiting(f"its start on {moving.target}"):
+                    self.notes += yield from bring_back(cluster, self.arrived_guest, self.owed)
+            except NotOwner:
+                raise
             except MobilityError as error:
-                yield from self._start_where_it_is(cluster)
-                raise self._error(error.message) from None
-        while (yield from cluster.ask(self.observe)).state is MoveState.GOING:
+                yield from self._go_back(cluster, error)
+            self.notes += yield from self._start_partners(cluster)
+        yield from self._await_boot(cluster)
+
+    def _await_boot(self, cluster: ClusterSteps) -> Steps:
+        moving = self.moving
+        self._is_started = True
+        if moving.restarted_by_us:
+            self.outage_s = restart_outage_s(self.session, moving)
+        with self._waiting(f"the proof {moving.proof}" if moving.proof else "its guest agent"):
+            self.notes += yield from await_boot(
+                cluster, self.arrived_guest, self.proofs, agent=moving.agent, in_budget=moving.in_budget
+            )
+        self._is_up = True
+
+    def _start_partners(self, cluster: ClusterSteps) -> Steps:
+        """Start the guests that were shut down to move along, once HA has moved them. Return warnings."""
+        if len(self.moving.shutdowns) < 2:
+            return []
+        partners = [guest for guest in (yield from cluster.ask(self._read_guests)) if guest.vmid != self.moving.vmid]
+        errors = yield from cluster.side_by_side({item.vmid: self._start_partner(cluster, item) for item in partners})
+        warnings = []
+        for guest in (guest for guest in partners if guest.vmid in errors):
+            warnings += yield from cluster.ask(self.owed.keep, guest)
+            why = errors[guest.vmid].message
+            warnings.append(f"{guest.label} does not start: {why} {commands_to_start(self.session, [guest])}".strip())
+        return warnings
+
+    def _start_partner(self, cluster: ClusterSteps, guest: Guest) -> Steps:
+        while (guest := (yield from cluster.ask(read_power, self.session, guest)).guest).hastate == "relocate":
             yield POLL
-        if self.verdict.state is MoveState.FAILED:
-            if not self.verdict.hangs:
-                yield from self._start_where_it_is(cluster)
-            raise outcome.failed_move_error(self, self.verdict)
-        arrived = replace(moving.guest, node=moving.target)
-        self.waiting_for = f"its start on {moving.target}"
+        self.notes += yield from bring_back(cluster, guest, self.owed)
+
+    def _recover(self, cluster: ClusterSteps, error: MobilityError) -> Steps:
+        """Start the guest after a failure, and raise that. Return instead if the guest serves on its target."""
+        moving = self.moving
+        if moving.type == "lxc" and any(map(is_stuck_container, self.lines)):
+            yield from self._report_late_container(cluster, error)
+        if moving.ha and not moving.shutdowns:
+            # HA starts its own containers.
+            raise error
+        guest = yield from self._await_unlocked(cluster)
+        if guest is not None and guest.node != moving.source and guest.status == "stopped" and not guest.lock:
+            yield from self._start_after_arrival(cluster, guest)
+            return
+        sentences: list[str] = []
+        if guest is not None and not guest.lock and guest.status != "unknown":
+            sentences += yield from self._start_at(cluster, guest)
+        sentences += yield from self._start_partners(cluster)
+        yield from self._fail(cluster, error, sentences)
+
+    def _report_late_container(self, cluster: ClusterSteps, error: MobilityError) -> Steps:
+        """Add to the error that a container has not shut down in time. Another target would not help."""
+        error.message += f" It did not shut down in time. {MORE_TIME}."
+        error.details["retry"] = False
+        guest = yield from cluster.ask(read_guest_now, self.session, self.moving.vmid)
+        if guest is not None and guest.running and not self.moving.ha and self.moving.task:
+            warnings = yield from cluster.ask(self.owed.keep, guest, Upid.parse(self.moving.task).start)
+            error.message = " ".join([error.message, may_go_off_warning(guest), *warnings])
+            raise error
+
+    def _await_unlocked(self, cluster: ClusterSteps) -> Steps:
+        """Return the guest once nothing holds it, or when that takes too long; None if nobody says where it is."""
+        until = self.session.clock.monotonic() + (_UNLOCK_S if self.moving.shutdowns else 0.0)
+        while True:
+            guest = yield from cluster.ask(read_guest_now, self.session, self.moving.vmid)
+            is_free = guest is not None and not guest.lock and guest.status != "unknown"
+            if is_free or self.session.clock.monotonic() >= until:
+                return guest
+            yield POLL
+
+    def _start_at(self, cluster: ClusterSteps, guest: Guest) -> Steps:
+        """Start the guest where it is, and return the sentences that say how that went."""
+        if guest.running and not self.moving.shutdowns:
+            return []
+        discs = self.moving.discs if guest.node == self.moving.source else {}
         try:
-            yield from start_guest(cluster, arrived.path)
-        except MobilityError as error:
-            raise self._error(f"it does not start there: {error.message}") from None
-        self.outage_s = restart_outage_s(self.session, moving)
-        if moving.proof:
-            self.waiting_for = f"the proof {moving.proof}"
-            yield from self.proof_steps()
-        self.waiting_for = ""
+            with self._waiting(f"its start on {guest.node}"):
+                warnings = yield from bring_back(cluster, guest, self.owed, discs)
+        except NotOwner:
+            raise
+        except MobilityError as problem:
+            return [f"It does not start on {guest.node}: {problem.message}"]
+        with ignoring(TaskFailed), self._waiting("its guest agent"):
+            warnings += yield from await_boot(cluster, guest, self.proofs, agent=self.moving.agent, in_budget=False)
+        return warnings if guest.running else [f"It was started again on {guest.node}.", *warnings]
 
-    def _shut_down(self, cluster: ClusterSteps) -> Steps:
-        """Ask the VM to shut down, and wait until it is off. It is never stopped by force.
+    def _start_after_arrival(self, cluster: ClusterSteps, guest: Guest) -> Steps:
+        """Handle a guest that has left its node, but that Proxmox VE or HA has not started."""
+        moving = self.moving
+        try:
+            if guest.hastate == "error":
+                raise failed_start_error(self.session, guest.vmid, {moving.target, guest.node})
+            with self._waiting(f"its start on {guest.node}"):
+                self.notes += yield from bring_back(cluster, guest, self.owed)
+        except NotOwner:
+            raise
+        except MobilityError as problem:
+            yield from self._go_back(cluster, problem)
+        sentences = yield from self._start_partners(cluster)
+        now = yield from cluster.ask(read_guest_now, self.session, moving.vmid)
+        if now is None or now.node != moving.target:
+            cause = failed_start_error(self.session, guest.vmid, {moving.target})
+            yield from self._fail(cluster, self._not_started_error(cause), sentences)
+        self.notes += sentences
+        self.verdict = MoveVerdict(MoveState.DONE, "it only ran after another start", problem=True)
+        yield from self._await_boot(cluster)
 
-        :raises TaskFailed: the VM still runs.
-        """
-        session, guest, limit = self.session, self.moving.guest, self.moving.stop_timeout
-        self.waiting_for = "its shutdown"
+    def _go_back(self, cluster: ClusterSteps, cause: MobilityError) -> Steps:
+        """Bring a guest that does not start on its target back to its node, start it there, and raise the failure."""
+        moving = self.moving
+        error = self._not_started_error(cause)
+        sentences: list[str] = []
+        guest = yield from cluster.ask(read_guest_now, self.session, moving.vmid)
+        # An account that may not start the guest could not start it at home either.
+        if guest is not None and guest.status == "stopped" and not isinstance(cause, PermissionDenied):
+            try:
+                with self._waiting(f"its way back to {moving.source}"):
+                    yield from migrate_back(cluster, moving, guest, self.owed)
+                guest = replace(guest, node=moving.source)
+                sentences += yield from self._start_at(cluster, guest)
+            except NotOwner:
+                raise
+            except MobilityError as problem:
+                sentences.append(f"It could not go back to {moving.source}: {problem.message}")
+        sentences += yield from self._start_partners(cluster)
+        yield from self._fail(cluster, error, sentences)
 
-        def ask() -> None:
-            if not is_stopping(session, guest) and read.is_running(session, guest):
-                with ignoring(MaybeSent):
-                    session.post(f"{guest.path}/status/shutdown", {"timeout": limit})
+    def _not_started_error(self, cause: MobilityError) -> TaskFailed:
+        error = self._error(f"it does not start there: {cause.message}")
+        error.details["no_start"] = not isinstance(cause, PermissionDenied)
+        return error
 
-        def is_off() -> bool:
-            # The task holds the VM's lock for a moment longer than the VM runs.
-            return not read.is_running(session, guest) and not is_stopping(session, guest)
-
-        yield from cluster.ask(ask)
-        until = session.clock.monotonic() + limit + _SLACK_S
-        while not (yield from cluster.ask(is_off)):
-            if session.clock.monotonic() > until:
-                raise TaskFailed(
-                    f"it did not shut down within {limit} s. Shut it down yourself, or raise restart_timeout."
-                )
-            yield POLL
-        self.waiting_for = ""
-
-    def _start_where_it_is(self, cluster: ClusterSteps) -> Steps:
-        """Start the VM after a failure. The error of the move says whether it runs."""
-        with ignoring(MobilityError):
-            yield from start_guest(cluster, self.moving.guest.path)
-
-    def _error(self, why: str) -> TaskFailed:
+    def _error(self, why: str, **details: Any) -> TaskFailed:
         """Return the error for a step before or after the migration. Another target would only cost another restart."""
         moving = self.moving
-        facts: dict[str, Any] = {"guest": moving.vmid, "node": None, "status": None, "lock": None}
-        where = "Its state is unknown."
-        with ignoring(NotFound, TransientError):
-            if (now := read_guest_now(self.session, moving.vmid)) is not None:
-                facts |= {"node": now.node, "status": now.status, "lock": now.lock}
-                where = f"The guest is {now.condition.value} on {now.node}."
-        message = f"The move of {moving.label} to {moving.target} failed: {why.rstrip('.')}. {where}"
-        return TaskFailed(message, task=moving.task, retry=False, **facts)
+        message = f"The move of {moving.label} to {moving.target} failed: {why.rstrip('.')}."
+        return TaskFailed(message, **details | {"task": moving.task, "guest": moving.vmid, "retry": False})
+
+    def _fail(self, cluster: ClusterSteps, error: MobilityError, sentences: list[str]) -> Steps:
+        """Raise the error with the guest's present state. The start of a guest that is off stays owed."""
+        guest = yield from cluster.ask(read_guest_now, self.session, self.moving.vmid)
+        facts: dict[str, Any] = {"node": None, "status": None, "lock": None}
+        if guest is not None:
+            facts = {"node": guest.node, "status": guest.status, "lock": guest.lock}
+            if "status" not in error.details:
+                sentences.append(f"The guest is {guest.condition.value} on {guest.node}.")
+        if guest is None or guest.status in ("stopped", "unknown"):
+            facts |= {"left_off": True, "retry": False}
+            with ignoring(MaybeSent, TransientError):
+                sentences += self.owed.keep(self.moving.guest)
+        error.message = " ".join([error.message, *sentences])
+        error.details |= facts
+        raise error

@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Container
+from collections.abc import Container, Iterable
 from typing import Any
 
 from ...api import read
@@ -18,25 +18,30 @@ from ...api.upid import Upid
 from ...checks.nodes import CORDONED, STOPPING
 from ...common.ignoring import ignoring
 from ...model.cluster.resources import Guest
+from ...model.guests.startup import Startup, parse_startup
+from ...model.moves.move import Mode
 from ...work.engine import wait
 from ...work.owner import require_controller
 from ..guest.discs import take_out
+from ..locate import read_resources
 from ..node.cordon import require_not_stopping, require_uncordoned
+from ..power.shutdown import HA_LIMIT_S, chosen_limit_s, may_set_limit, restart_parameters
 from .handle import MoveHandle
 from .request import MoveRequest, format_storage_map
 
 LOOK_FOR = 15.0
 """Seconds to look for a task that may have been started by a request without an answer."""
 LOOK_EVERY = 2.0
-STOP_TIMEOUT_S = 180
-"""Seconds that a VM may take to shut down, as for a container."""
 
 
-def start_move(session: Session, request: MoveRequest, moving: MoveHandle, known: frozenset[str]) -> None:
+def start_move(
+    session: Session, request: MoveRequest, moving: MoveHandle, known: frozenset[str], partners: Iterable[str] = ()
+) -> None:
     """Send the request that starts the move, and store its task in ``moving``.
 
     :param known: the UPIDs of the guest's newest tasks before the request, by which a new task is recognised if the
         request gets no answer. If ``moving.since`` is set, only tasks from then on count.
+    :param partners: the IDs in HA of the guests that HA takes along.
     :raises MobilityError: the request was refused, or it is unknown whether it was accepted.
     """
     require_controller()
@@ -46,17 +51,39 @@ def start_move(session: Session, request: MoveRequest, moving: MoveHandle, known
         require_not_stopping(session, moving.target)
     take_out(session, moving.guest, moving.discs)
     moving.asked_at = session.clock.monotonic()
-    if moving.restarted_by_us:
-        # The follower shuts the VM down, and sends the migration.
-        moving.since = int(session.get(f"/nodes/{moving.source}/time")["time"])
+    if moving.mode == Mode.RESTART.value:
+        moving.shutdowns = _plan_shutdowns(session, request, moving, partners)
+    if moving.shutdowns:
+        # The follower shuts the guest down, and sends the migration.
+        moving.since = read.cluster_time(session, moving.source) or moving.since
         moving.parameters = migrate_parameters(request, moving)
-        moving.stop_timeout = request.restart_timeout or moving.stop_timeout or STOP_TIMEOUT_S
-    elif moving.restarts_vm:
-        _ask_ha_manager(session, moving, "relocate", {})
     elif moving.ha_direct:
-        _ask_ha_manager(session, moving, "migrate", {"with-conntrack-state": True})
+        ask_ha_manager(session, moving, "migrate", {"with-conntrack-state": True})
     else:
         send_migration(session, moving, migrate_parameters(request, moving), known)
+
+
+def _plan_shutdowns(
+    session: Session, request: MoveRequest, moving: MoveHandle, partners: Iterable[str]
+) -> dict[str, int]:
+    """Return the guests that are shut down before a restart migration; see ``shutdowns`` of the handle.
+
+    Proxmox VE does that for a container by itself, and never by force. But HA then takes no time limit, so a container
+    that was given more time is shut down first.
+    """
+    chosen_s = _chosen_limit_s(request, Startup(down_s=moving.stop_timeout))
+    if moving.type == "lxc":
+        is_first = moving.ha and chosen_s > HA_LIMIT_S and may_set_limit(session, moving.guest)
+        return {moving.sid: chosen_s} if is_first else {}
+    guests = [moving.guest]
+    if partners := set(partners):
+        others = (guest for guest in read_resources(session).guests if guest.sid in partners)
+        guests += [guest for guest in others if guest.running and guest.node != moving.target]
+    return {guest.sid: _chosen_limit_s(request, parse_startup(read.config(session, guest).startup)) for guest in guests}
+
+
+def _chosen_limit_s(request: MoveRequest, startup: Startup) -> int:
+    return chosen_limit_s(startup, request.stop_timeout, request.restart_timeout)
 
 
 def send_migration(session: Session, moving: MoveHandle, params: dict[str, Any], known: frozenset[str]) -> None:
@@ -73,7 +100,7 @@ def send_migration(session: Session, moving: MoveHandle, params: dict[str, Any],
         moving.task = upid.text
 
 
-def _ask_ha_manager(session: Session, moving: MoveHandle, command: str, options: dict[str, Any]) -> None:
+def ask_ha_manager(session: Session, moving: MoveHandle, command: str, options: dict[str, Any]) -> None:
     """Request the move from the HA manager directly.
 
     Only this request can ask for a restart, or pass on the state of connections. It has no task.
@@ -86,10 +113,12 @@ def _ask_ha_manager(session: Session, moving: MoveHandle, command: str, options:
 
 def migrate_parameters(request: MoveRequest, moving: MoveHandle) -> dict[str, Any]:
     """Return the parameters of ``POST …/migrate`` for this kind of guest, without those that equal the defaults."""
-    container, running = moving.type == "lxc", moving.was_running and not moving.restarts_vm
+    container, running = moving.type == "lxc", moving.was_running and not (moving.restarts_vm or moving.shutdowns)
     params: dict[str, Any] = {"target": moving.target}
-    if running:
-        params["restart" if container else "online"] = True
+    if running and container:
+        params |= restart_parameters(0 if moving.ha else _chosen_limit_s(request, Startup(down_s=moving.stop_timeout)))
+    elif running:
+        params["online"] = True
     if moving.conntrack:
         params["with-conntrack-state"] = True
     if moving.ha:
@@ -98,7 +127,7 @@ def migrate_parameters(request: MoveRequest, moving: MoveHandle) -> dict[str, An
     if moving.storage_map:
         params["target-storage" if container else "targetstorage"] = format_storage_map(moving.storage_map)
     if container:
-        return params | ({"timeout": request.restart_timeout} if running else {})
+        return params
     if running and request.with_local_disks:
         params["with-local-disks"] = True
     return params | {"migration_type": request.migration_type, "migration_network": request.migration_network}

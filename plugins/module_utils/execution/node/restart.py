@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Container
+from collections.abc import Collection, Container
 
 from ...api.errors import Blocked, MaybeSent, PermissionDenied
 from ...api.session import Session
@@ -36,13 +36,14 @@ def require_no_guests(session: Session, node: str, but: Container[int] = ()) -> 
         )
 
 
-def require_no_guest_processes(session: Session, node: str, host: Host) -> None:
+def require_no_guest_processes(session: Session, node: str, host: Host, but: Collection[int] = ()) -> None:
     """Refuse to restart a node whose own list of processes shows a running guest.
 
     :param host: the shell of any node.
+    :param but: guests that the node shuts down as part of its reboot.
     :raises Blocked: a guest is running there, whoever may see it.
     """
-    if running := sorted(running_guests(node, host.run_on(session, node, LIST_GUESTS)[0])):
+    if running := sorted(running_guests(node, host.run_on(session, node, LIST_GUESTS)[0]).difference(but)):
         raise _still_running_error(node, running)
 
 

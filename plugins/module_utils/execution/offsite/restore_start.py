@@ -23,7 +23,8 @@ from ...work.steps import ClusterSteps, StepRunner, Steps
 from ..guest.boot import Boot, BootResult, container_command
 from ..guest.closing import take_closing_look
 from ..guest.proofs import NO_PROOFS, Proofs, is_address
-from ..guest.start import POLL
+from ..power.reading import POLL
+from ..power.start import start_and_watch
 from .restore_guest import Target
 
 
@@ -134,7 +135,7 @@ class RestoredStarts:
             windows=(config.ostype or "").startswith("w"),
             inside=run_in_container if config.type == "lxc" else None,
         )
-        self.results[config.vmid] = yield from boot.start()
+        self.results[config.vmid] = yield from start_and_watch(boot)
 
 
 def _startup_delay_s(configs: Sequence[GuestConfig]) -> int:

@@ -22,8 +22,8 @@ from ...work.report import Row
 from ...work.steps import ClusterSteps, StepRunner, Steps
 from ..guest.boot import Boot, container_command
 from ..guest.proofs import is_address
-from ..guest.start import start_guest
 from ..locate import read_resources
+from ..power.start import start_guest
 from .context import Recovery
 
 

@@ -18,6 +18,7 @@ from ...work.report import Row
 from ...work.steps import StepRunner, Steps
 from ..locate import read_resources
 from ..node.cordon import require_uncordoned
+from ..power.shutdown import restart_parameters
 from . import belongings
 from .attempt import Attempt, newest_attempt
 from .debts import TransferRecord
@@ -127,7 +128,9 @@ class RemoteMover(StepRunner):
         ``delete`` is never sent: Proxmox VE would ignore ``protection``, and a failed resume on the target.
         """
         guest, request, source = departure.guest, self.survey.request, self.source
-        running = {"online": 1} if guest.type == "qemu" else {"restart": 1, "timeout": int(request.restart_timeout)}
+        running: dict[str, Any] = {"online": 1}
+        if guest.type == "lxc":
+            running = restart_parameters(int(request.restart_timeout))
         params = {
             "target-endpoint": endpoint,
             "target-vmid": departure.target_vmid,

@@ -18,7 +18,7 @@ from ...model.moves.remote import GuestCopy, Transfer
 from ...model.storage.storages import accepted_disk_content
 from ...work.owner import NotOwner
 from ...work.steps import ClusterSteps, Steps
-from ..guest.start import start_guest
+from ..power.start import start_guest
 from . import belongings, deletion
 from .attempt import Attempt, Reception, read_reception
 from .result import TransferResult

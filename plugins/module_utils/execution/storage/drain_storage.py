@@ -28,7 +28,7 @@ from ...model.verdicts.final_state import GuestStart, describe_failed_guests
 from ...planning.storage.content import FoundVolume, VolumeRole
 from ...planning.storage.storage_drain import DrainOptions, DrainPlan, PlannedMove, plan_storage_drain
 from ...work.claims import Claims
-from ...work.engine import OUTAGE, WorkGroup, poll_until_over
+from ...work.engine import OUTAGE, WorkGroup, poll_until_over, wait
 from ...work.report import SILENT, Report, Row
 from ..common_options import build_request, check_minimum, parse_accept, unique_names
 from ..controller import is_controller
@@ -157,6 +157,7 @@ def _carry_out(drain: StorageDrain) -> MobilityError | None:
     try:
         if poll_until_over(drain, drain.session.clock, until, drain.report):
             return None
+        drain.start_guests_again()
     except TransientError as silence:
         return Lost(
             f"Emptying {request.storage} could not be followed for {OUTAGE:.0f} s ({silence.message.rstrip('.')})."
@@ -296,6 +297,20 @@ class StorageDrain:
             self._moved.clear()
             self._replan()
 
+    def start_guests_again(self) -> None:
+        """Let the guests that are off finish the copy that is in progress, and start them. No other move starts."""
+        off = {vmid for vmid, mover in self.movers.items.items() if mover.work.cut_short()}
+
+        def are_started() -> bool:
+            for _vmid, mover, error in self.movers.poll():
+                self._record_result(mover, error)
+            return off.isdisjoint(self.movers.items)
+
+        for mover in self.movers.items.values():
+            mover.work.is_cut_short = True
+        if off:
+            wait(are_started, self.session.clock, None, POLL, "the guests that are off for their move")
+
     def _replan(self) -> None:
         """Plan again, and queue disks that are new or whose node was offline; finish if there are none."""
         self.reading, plan = _read_and_plan(self.session, self.request)
@@ -317,7 +332,7 @@ class StorageDrain:
             seconds = round(self.session.clock.monotonic() - work.asked_at, 1)
             if work.moves:
                 state = "moved"
-            elif work.power_since is not None:
+            elif work.was_started:
                 state = "started"
             else:
                 state = "there"

@@ -25,11 +25,17 @@ from ...api.task_list import (
 from ...api.upid import Upid
 from ...model.cluster.resources import Guest
 from ...model.ha.manager import MAY_START
-from ..guest.disk_note import LATELY, SHUTDOWNS, may_be_off_for_disk_move
+from ...work.record import Records
 from ..move.in_progress import parse_copied_volume
 from ..move.start import is_own_task
+from ..power.owed import Owed, judge_note, noted_guests
+from ..power.reading import HA_STOP
 from .work import DiskWork
 
+SHUTDOWNS = ("vzshutdown", "qmshutdown", HA_STOP)
+"""The types of the tasks of a shutdown. This collection never stops a guest the hard way."""
+LATELY = 900
+"""The most seconds between a shutdown and a disk move for which the two count as belonging together."""
 ASIDE = (BACKUP, "vncproxy")
 """The types of tasks that leave a guest on or off as it was: backups and consoles."""
 
@@ -119,11 +125,19 @@ def find_guests_left_stopped(session: Session, guests: Collection[Guest]) -> lis
 def was_stopped_by_earlier_run(session: Session, guest: Guest, history: TaskList, *, unmoved: bool) -> bool:
     """Return whether an interrupted run has stopped the guest.
 
-    That is so if the stop is noted, and this user stopped the guest and moved a disk.
+    Its note says so. Where that may be in a file of another controller, this user must have shut the guest down, and
+    have moved a disk.
 
     :param history: the tasks of the guest on its node, newest first.
     :param unmoved: whether volumes have yet to move; a recent stop without a move after it then counts too.
     """
+    records = Records(session)
+    if debts := [debt for _note, debt in noted_guests(records.all(fresh=2.0)) if debt.vmid == guest.vmid]:
+        return any(judge_note(session, guest, debt) is Owed.START for debt in debts)
+    return _tasks_show_stop(session, guest, history, unmoved=unmoved) and bool(records.remedy_to_record_in_cluster())
+
+
+def _tasks_show_stop(session: Session, guest: Guest, history: TaskList, *, unmoved: bool) -> bool:
     if guest.managed:
         history = _add_tasks_of_other_nodes(session, guest, history)
     moved_at: int | None = None
@@ -142,9 +156,9 @@ def was_stopped_by_earlier_run(session: Session, guest: Guest, history: TaskList
         if upid.type not in SHUTDOWNS or task.running or not is_own_task(session, upid):
             return False
         if moved_at is not None:
-            return moved_at - task.end <= LATELY and may_be_off_for_disk_move(session, guest)
+            return moved_at - task.end <= LATELY
         now = cluster_time(session, guest.node) if unmoved else None
-        return now is not None and now - task.end <= LATELY and may_be_off_for_disk_move(session, guest)
+        return now is not None and now - task.end <= LATELY
     return False
 
 

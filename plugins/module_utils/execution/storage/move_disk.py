@@ -229,6 +229,12 @@ def _handle_timeout(mover: DiskMover) -> None:
             return
         if not refused:
             end = " and was cancelled."
+    if work.cut_short():
+        # Nobody else would start the guest.
+        poll_until_over(mover, mover.session.clock, None, SILENT)
+        if not work.steps:
+            return
+        task, end = None, f". {work.guest.label} runs again. Run this again to resume."
     raise TimedOut(
         f"Moving disks of {work.guest.label} to {request.storage} did not end within {request.timeout:g} s{end}"
         f"{_describe_disk_locations(mover)}{refused}{disk_outcome.describe_stopped_guests([work])}",

@@ -8,6 +8,7 @@ Only reads are repeated: a write whose answer is lost is looked for, and never s
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -22,7 +23,6 @@ from ...api.errors import (
     MobilityError,
     NotFound,
     TaskFailed,
-    TimedOut,
     TransientError,
 )
 from ...api.progress import Progress
@@ -30,16 +30,21 @@ from ...api.read import cluster_time
 from ...api.session import Session
 from ...api.task_list import DISK_MOVES, TaskStatus
 from ...api.upid import Upid
-from ...common.ignoring import ignoring, log_ignored
+from ...common.ignoring import log_ignored
 from ...model.guests.guest_config import GuestConfig, parse_guest_config
+from ...model.guests.startup import parse_startup
 from ...model.storage.disk import Disk
 from ...work.owner import require_controller
+from ...work.record import Records
 from ...work.report import Row
-from ...work.steps import ClusterSteps, StepRunner
-from ..guest.disk_note import note_shutdown, remove_shutdown_note
+from ...work.steps import ClusterSteps, StepRunner, Steps
 from ..guest.find import locate_with_status
-from ..guest.start import start_guest
+from ..guest.proofs import NO_PROOFS
 from ..move.start import find_started_task
+from ..power.booted import agent_answers, await_boot
+from ..power.comeback import bring_back
+from ..power.owed import OwedStarts
+from ..power.shutdown import chosen_limit_s, shut_down
 from . import outcome as disk_outcome
 from .in_progress import adopt_or_await_task, find_running_disk_move, ha_conflict_error, ha_will_start
 from .new_id import StorageIdChange, describe_current_ids
@@ -48,8 +53,6 @@ from .work import DiskStep, DiskWork
 
 SETTLE = 10.0
 """Seconds for which a configuration may lag behind a task that has ended well."""
-STOPPING = 60.0
-"""Seconds beyond its own time limit after which a shutdown counts as failed; the HA manager acts every 10 s."""
 QUIET = 20
 """Seconds to wait after a guest's last task before starting the guest: a live run does its next step sooner."""
 TRIES = 3
@@ -76,7 +79,8 @@ class DiskMover:
     longest: float = POLL
     _log: tasks.TaskLog | None = None
     _seen: GuestConfig | None = None
-    _starting: StepRunner | None = None
+    _power: StepRunner | None = None
+    _had_agent: bool = False
 
     @property
     def lines(self) -> list[str]:
@@ -133,13 +137,13 @@ class DiskMover:
             case "foreign":
                 self._poll_foreign_task()
             case "stop":
-                self._poll_shutdown()
+                self._poll_power(self._shut_down)
             case "move":
                 self._poll_current_disk()
             case "undo":
                 self._undo()
             case "start":
-                self._poll_start()
+                self._poll_power(self._start)
 
     # ------------------------------------------------------------ moves by others
 
@@ -171,7 +175,7 @@ class DiskMover:
         work.phase = "move"
         self._adopt_moved_disks(self.config(), work.foreign)
         work.foreign = None
-        if work.phase == "move" and work.restart and work.power_task is None and not work.moves:
+        if work.phase == "move" and work.restart and not work.moves:
             work.phase = "stop"
 
     def _adopt_moved_disks(self, config: GuestConfig, task: str | None = None) -> None:
@@ -201,71 +205,62 @@ class DiskMover:
 
     # ------------------------------------------------------------ stop and start
 
-    def _poll_shutdown(self) -> None:
+    def _poll_power(self, steps: Callable[[ClusterSteps], Steps]) -> None:
+        """Do the next step of the shutdown or the start. Each leaves its phase when it is over."""
+        runner = self._power or StepRunner(steps(ClusterSteps(self.session)))
+        self._power = None
+        runner.poll()
+        self._power = None if runner.over else runner
+
+    def _shut_down(self, cluster: ClusterSteps) -> Steps:
         """Shut the guest down, and go on to moving once it is off."""
-        work = self.work
-        path, current = locate_with_status(self.session, work.guest.path)
-        if ha_will_start(current) and work.power_since is None:
+        session, work = self.session, self.work
+        _path, current = yield from cluster.ask(locate_with_status, session, work.guest.path)
+        if ha_will_start(current) and not work.is_stopping:
             self._give_up(ha_conflict_error(work.guest))
-        # A container that HA moves is off for a while, and is only stopped for good after it has run on its target.
-        if current.get("status") != "running" and not ha_will_start(current):
-            work.power_task = work.power_since = None
-            work.phase = "move"
-            if path != work.guest.path:
-                self._give_up(Conflict(f"HA has just moved {work.guest.label} to another node. Run this again."))
-            return
-        limit = work.request.stop_timeout
-        failure = self._shut_down(limit)
-        if failure is not None:
-            rest = "no further volume" if work.moves else "no volume"
-            failure.message = (
-                f"{work.guest.label} could not be shut down within {limit} s ({failure.message}), so {rest} was"
-                " moved. It is still running. Shut it down by hand, or increase stop_timeout."
-            )
-            raise failure
-
-    def _poll_start(self) -> None:
-        """Start the guest again, and end the work once it runs."""
-        work = self.work
-        if self._starting is None:
-            if not self._is_guest_running():
-                work.power_since = self.session.clock.monotonic()
-            self._starting = StepRunner(start_guest(ClusterSteps(self.session), work.guest.path, ha=work.guest.managed))
+        config = yield from cluster.ask(self.config)
+        self._had_agent = config.agent and agent_answers(session, work.guest)
+        warnings = yield from cluster.ask(OwedStarts(Records(session)).add, work.guest)
+        if warnings and session.clock.announce is not None:
+            session.clock.announce(warnings[0])
+        work.warnings += warnings
+        work.is_stopping = True
+        chosen_s = chosen_limit_s(parse_startup(config.startup), work.request.stop_timeout)
         try:
-            self._starting.poll()
-        except (ApiError, MaybeSent, TaskFailed) as failure:
-            text = f"{work.guest.label} could not be started again after its volumes were moved: {failure.message}"
-            if work.trouble is None:
-                raise TaskFailed(
-                    text, **(disk_outcome.failure_details(work) | {"task": failure.details.get("task")})
-                ) from None
-            work.trouble.message += f" {text}"
-        else:
-            if not self._starting.over:
-                return
-            remove_shutdown_note(self.session, work.guest)
-        self._end()
+            now = yield from shut_down(cluster, work.guest, chosen_s)
+        except MobilityError as error:
+            rest = "No further volume" if work.moves else "No volume"
+            error.message = f"{rest} of {work.guest.label} was moved, because {error.message}"
+            work.phase = "move"
+            self._give_up(error)
+            return
+        work.phase = "move"
+        if now.node != work.guest.node:
+            self._give_up(Conflict(f"HA has just moved {work.guest.label} to another node. Run this again."))
+        elif not any(step.task for step in work.steps):
+            # A shutdown applies pending changes.
+            self._adopt_moved_disks((yield from cluster.ask(self.config)))
 
-    def _shut_down(self, seconds: int) -> MobilityError | None:
-        """Request the shutdown once, and return its error; None while it may still succeed."""
-        work, now = self.work, self.session.clock.monotonic()
-        if work.power_since is None:
-            work.warnings += note_shutdown(self.session, work.guest)
-            # Without an answer, only the state of the guest shows whether it was carried out.
-            with ignoring(MaybeSent):
-                work.power_task = str(self.session.post(f"{work.guest.path}/status/shutdown", {"timeout": seconds}))
-            work.power_since = now
-            return None
-        details = {"task": work.power_task, **disk_outcome.failure_details(work)}
-        if work.power_task is not None:
-            # The tasks of the HA manager only queue the request, so their success proves nothing.
-            upid = Upid.parse(work.power_task)
-            status = self._status(upid)
-            if status.bad:
-                log = tasks.TaskLog(upid)
-                log.read_on(self.session)
-                return TaskFailed(tasks.failure_cause(log.lines, status.exitstatus), **details)
-        return TimedOut("it takes too long", **details) if now - work.power_since > seconds + STOPPING else None
+    def _start(self, cluster: ClusterSteps) -> Steps:
+        """Start the guest again, and end the work once it has booted."""
+        work = self.work
+        try:
+            work.was_started = not (yield from cluster.ask(self._is_guest_running))
+            warnings = yield from bring_back(cluster, work.guest, OwedStarts(Records(self.session)))
+            warnings += yield from await_boot(cluster, work.guest, NO_PROOFS, agent=self._had_agent, in_budget=False)
+        except MobilityError as failure:
+            text = f"{work.guest.label} could not be started again: {failure.message}"
+            if work.trouble is None:
+                details = disk_outcome.failure_details(work) | {"task": failure.details.get("task")}
+                work.trouble = TaskFailed(text, **details)
+            else:
+                work.trouble.message += f" {text}"
+            work.trouble.details["left_off"] = True
+        else:
+            work.warnings += warnings
+            if work.trouble is not None:
+                work.trouble.message = " ".join([work.trouble.message, *warnings])
+        self._end()
 
     def _is_guest_running(self) -> bool:
         return locate_with_status(self.session, self.work.guest.path)[1].get("status") == "running"
@@ -283,6 +278,8 @@ class DiskMover:
         step = self.work.step
         if step is None:
             self._complete()
+        elif self.work.is_cut_short and step.task is None and not step.renamed:
+            self._restart_or_end()
         elif step.offline and not self.work.restart:
             self.work.restart = True
             self.work.phase = "stop"
@@ -308,7 +305,6 @@ class DiskMover:
 
     def _restart_or_end(self) -> None:
         work = self.work
-        work.power_task = work.power_since = None
         if work.restart:
             work.phase = "start"
         else:
@@ -452,7 +448,6 @@ class DiskMover:
         if not work.restart or work.phase == "stop":
             raise error
         work.trouble = error
-        work.power_task = work.power_since = None
         work.phase = "start"
 
     # ------------------------------------------------------------ reading

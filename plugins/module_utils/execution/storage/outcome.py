@@ -18,8 +18,8 @@ from ...model.cluster.move_failure import explain_disk_move, find_symptom
 from ...model.guests.guest_config import GuestConfig
 from ...model.storage.disk import Disk, DiskKind
 from ...work.engine import OUTAGE
-from ..guest.disk_note import LATELY
 from ..guest.full_pool import find_full_pool
+from .in_progress import LATELY
 from .orphans import Orphans, find_orphans
 from .work import DiskStep, DiskWork
 

@@ -19,7 +19,8 @@ from ...model.moves.disk_move import DiskMove
 from ...model.storage.disk import DiskKind
 from ...model.storage.storages import storage_aliases
 from ...planning.placement.options import Options
-from ..guest.disk_note import has_shutdown_note
+from ...work.record import Records
+from ..power.owed import has_note
 from .in_progress import find_running_disk_move, find_running_shutdown, was_stopped_by_earlier_run
 from .request import DiskRequest
 from .work import DiskWork
@@ -74,7 +75,7 @@ def plan_shutdown(session: Session, work: DiskWork, config: GuestConfig, history
     if work.phase == "move":
         work.phase = "stop"
         work.power_task = find_running_shutdown(session, history)
-        work.power_since = session.clock.monotonic() if work.power_task else None
+        work.is_stopping = work.power_task is not None
 
 
 def plan_pending_restart(session: Session, guest: Guest, config: GuestConfig, request: DiskRequest) -> DiskWork | None:
@@ -95,4 +96,4 @@ def plan_pending_restart(session: Session, guest: Guest, config: GuestConfig, re
 
 def _may_have_stopped_vm(session: Session, guest: Guest, config: GuestConfig) -> bool:
     """Return whether a run may have shut a VM down to copy a disk. Most VMs are never shut down for that."""
-    return any(disk.kind is DiskKind.TPMSTATE for disk in config.disks) or has_shutdown_note(session, guest)
+    return any(disk.kind is DiskKind.TPMSTATE for disk in config.disks) or has_note(Records(session).all(), guest)

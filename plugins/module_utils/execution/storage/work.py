@@ -50,7 +50,9 @@ class DiskWork:
         by one, ``undo`` new storage IDs after a failure, ``start`` the guest again, ``over``.
     :ivar foreign: UPID of a task that locks the configuration of the guest, and does not say what it moves.
     :ivar restart: whether the guest was running, and is started again at the end.
-    :ivar power_task: UPID of the shutdown.
+    :ivar power_task: UPID of a shutdown that an interrupted run has started.
+    :ivar was_started: whether the guest was off when its start was due.
+    :ivar is_cut_short: whether no further disk is to move, because the time is up.
     :ivar trouble: a failure to report when the guest is running again.
     :ivar calm_since: the time on the monotonic clock when a task ended well without the expected change.
     :ivar new_ids: the changes of storage IDs that have started, to undo them all if one fails.
@@ -68,7 +70,9 @@ class DiskWork:
     foreign: str | None = None
     restart: bool = False
     power_task: str | None = None
-    power_since: float | None = None
+    is_stopping: bool = False
+    was_started: bool = False
+    is_cut_short: bool = False
     trouble: MobilityError | None = None
     moves: list[dict[str, Any]] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
@@ -95,8 +99,13 @@ class DiskWork:
     @property
     def off(self) -> bool:
         """Whether the guest was shut down for the work, and has not been started again."""
-        stopping = self.phase == "stop" and bool(self.power_since)
+        stopping = self.phase == "stop" and self.is_stopping
         return self.restart and (stopping or self.phase in ("move", "undo", "start"))
+
+    def cut_short(self) -> bool:
+        """Start no further copy if the guest is off for the work, and return whether it is."""
+        self.is_cut_short = self.off
+        return self.is_cut_short
 
     @property
     def step(self) -> DiskStep | None:

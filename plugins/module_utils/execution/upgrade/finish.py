@@ -17,7 +17,7 @@ from ...work.owner import NotOwner
 from ...work.record import Lease
 from ..executor.ha_rules import still_disabled_warnings
 from ..guest.changes import describe_changes, undo_changes
-from ..guest.stopped import start_left_off
+from ..power.recorded import start_left_off
 from . import batches, canary, drain_hooks, guests, homes, lock_pool, moves, service, versions
 from .baseline import require_healthy_as_before
 from .effect import describe_old_code

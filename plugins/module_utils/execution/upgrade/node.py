@@ -123,10 +123,13 @@ def _run_node_packages(run: UpgradeRun, name: str, state: str) -> dict[str, Any]
 
 def start_restart(run: UpgradeRun, name: str) -> None:
     """Request the node's restart if it is due, without waiting, so that those of a round overlap."""
-    built_in = "restart" not in run.request.hooks
-    if built_in and run.progress.nodes[name].step is NodeStep.RESTART and _restart_is_due(run, name):
-        run.require_lease()
-        restart_node(run.session, name, run.host)
+    node = run.progress.nodes[name]
+    if "restart" in run.request.hooks or node.step is not NodeStep.RESTART or not _restart_is_due(run, name):
+        return
+    run.require_lease()
+    if node.staying and (staying.reboot_with_guests(run, name) or _has_restarted(run, name)):
+        return
+    restart_node(run.session, name, run.host)
 
 
 def _restart_is_due(run: UpgradeRun, name: str) -> bool:
@@ -141,13 +144,13 @@ def _restart_is_due(run: UpgradeRun, name: str) -> bool:
     require_dispensable(run.task, run.progress.open, ["quorum", "nodes", "ceph"])
     require_modules(run, name)
     require_no_guests(run.session, name, but=node.staying)
-    if node.staying:
+    if node.staying and "restart" in run.request.hooks:
         staying.shut_down(run, name)
         if _has_restarted(run, name):
             # An interrupted run had asked for it, and the node was still on its way down.
             return False
         require_no_guests(run.session, name)
-    require_no_guest_processes(run.session, name, run.host)
+    require_no_guest_processes(run.session, name, run.host, but=() if "restart" in run.request.hooks else node.staying)
     run.say(name, f"restarts with kernel {node.kernel}" if node.kernel else "restarts")
     return True
 

@@ -256,6 +256,9 @@ def end(run: UpgradeRun) -> None:
     if names := progress.nodes_at(NodeStep.SETTLE):
         with run.failing(*names):
             _verify_and_mark_done(run, names)
+    killed = run.journal.pop("killed", [])
+    if killed and not progress.failed:
+        raise TaskFailed(" ".join(killed), killed=True)
     if progress.failed:
         rows = run.journal["nodes"]
         causes = group_by_key(

@@ -4,20 +4,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from ...api.errors import Locked, MobilityError, PermissionDenied, TaskFailed
+from ...api.task_list import guest_history
 from ...checks.condition import LIVE_MOVES_KILL
 from ...common.ignoring import ignoring
 from ...common.quantity import format_short_list, join_with_and, singular_or_plural
 from ...model.cluster.condition import Condition
 from ...model.cluster.resources import Guest
+from ...model.guests.start_command import start_command
+from ...model.records.record import RecordedGuest
 from ...planning.upgrade.onboot import started_by_boot
 from ..executor import maintenance
 from ..guest.changes import undo_changes
-from ..guest.stopped import guest_row, read_uptime, start_stopped
 from ..node import noout
+from ..power.recorded import guest_row, read_uptime, start_stopped
+from ..power.shutdown import killed_error, was_killed
 from ..selector import Selector
 from ..snapshot.collect import SnapshotParts, collect_snapshot
 from .readiness import wait_for_backups
@@ -66,10 +72,17 @@ def take_out_of_service(run: UpgradeRun, names: Sequence[str]) -> None:
     nodes = {name: run.progress.nodes[name] for name in names}
     for name, node in nodes.items():
         node.maintenance |= set_maintenance(run, name, True, check=True)
+    set_noout(run, names)
+    _set_maintenance_together(run, names, True)
+
+
+def set_noout(run: UpgradeRun, names: Sequence[str]) -> None:
+    """Record and set Ceph's noout for the nodes."""
+    nodes = {name: run.progress.nodes[name] for name in names}
+    for name, node in nodes.items():
         node.noout = tuple(dict.fromkeys((*node.noout, *_missing_noout(run, name))))
     run.save()
     noout.set_noout(run.session, [flag for node in nodes.values() for flag in node.noout], run.host)
-    _set_maintenance_together(run, names, True)
 
 
 def _missing_noout(run: UpgradeRun, name: str) -> list[str]:
@@ -101,15 +114,15 @@ def return_to_service(run: UpgradeRun, names: Sequence[str]) -> None:
         raise TaskFailed(f"{failure.rstrip('.')}. Fix that, or accept it with accept_checks={GUESTS_CHECK}.")
 
 
-def start_guests(run: UpgradeRun, names: Sequence[str]) -> str:
+def start_guests(run: UpgradeRun, names: Sequence[str], but: Collection[int] = ()) -> str:
     """Start the guests that were shut down. Return why some do not run, unless the user accepts that."""
     if run.lease.record.stopped:
         run.review_debts()
-    due = {item.vmid: item for item in run.lease.record.stopped if item.node in names}
+    due = {item.vmid: item for item in run.lease.record.stopped if item.node in names and item.vmid not in but}
     failure = ""
     failed: Sequence[int] = ()
     try:
-        start_stopped(run.session, run.lease, nodes=names, proofs=proofs_after(run))
+        start_stopped(run.session, run.lease, nodes=names, but=but, proofs=proofs_after(run))
     except TaskFailed as error:
         failure, failed = error.message, error.details["guests"]
     accepted = GUESTS_CHECK in run.request.accept_checks
@@ -124,9 +137,24 @@ def start_guests(run: UpgradeRun, names: Sequence[str]) -> str:
             text = f"{guest.label} did not start again and stays off (accept_checks={GUESTS_CHECK})."
             run.note(name, stopped=[guest_row(guest, "stopped")], notes=[text])
             run.say(name, text, "yellow")
+    _note_kills(run, guests, due)
     if failed and accepted:
         run.save(stopped=tuple(item for item in run.lease.record.stopped if item.vmid not in failed))
     return "" if accepted else failure
+
+
+def _note_kills(run: UpgradeRun, guests: Sequence[Guest], debts: Mapping[int, RecordedGuest]) -> None:
+    """Note the VMs that HA has killed before the reboot of their node. The run stops at the end of the round."""
+    for guest in guests:
+        debt = debts[guest.vmid]
+        if not guest.managed or guest.vmid not in run.progress.nodes[debt.node].staying:
+            continue
+        history = run.session.retry(partial(guest_history, run.session, guest.vmid, debt.node))
+        if was_killed(run.session, history.since(debt.since)):
+            why = f"{guest.label}: {killed_error().message}"
+            run.warn(debt.node, why)
+            run.journal["killed"] = [*run.journal.get("killed", ()), why]
+            run.save()
 
 
 def _set_maintenance_together(run: UpgradeRun, names: Sequence[str], active: bool) -> None:
@@ -219,7 +247,7 @@ def pending_undo_commands(run: UpgradeRun, name: str) -> dict[str, str]:
     if off := [guest for guest in stopped if guest.status != "running"]:
         labels = join_with_and([guest.label for guest in off])
         text = f"{labels} {singular_or_plural(off)} shut down"
-        held[text] = "; ".join(f"{_cli_tool(guest)} start {guest.vmid}" for guest in off)
+        held[text] = "; ".join(start_command(replace(guest, status="stopped")) for guest in off)
     if guests := list(filter(None, map(seen.guest, sorted(node.onboot)))):
         labels = format_short_list([guest.label for guest in guests])
         text = f"onboot is turned off for {labels}"

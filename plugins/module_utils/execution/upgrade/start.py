@@ -37,11 +37,11 @@ from ...work.stores import FileStore
 from ...work.user_cfg import MONITOR
 from ..controller import controller_warnings
 from ..guest.debts import review
-from ..guest.stopped import start_left_off
 from ..locate import find_node
 from ..node.ready import NODE_CHECKS
 from ..packages import major
 from ..packages.apt import Apt
+from ..power.recorded import start_left_off
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
 from ..snapshot.link_speeds import with_link_speeds
 from . import drain_hooks, effect, homes, lock_pool, removed, roles, versions

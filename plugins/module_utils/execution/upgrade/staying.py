@@ -6,26 +6,35 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
 
-from ...api.errors import ApiError, TaskFailed
+from ...api.errors import ApiError, TaskFailed, TimedOut
 from ...common.ignoring import ignoring
-from ...common.quantity import format_short_clauses, format_short_list
+from ...common.quantity import format_duration, format_short_clauses
 from ...model.cluster.resources import Guest
 from ...planning.placement.plan import Fate, Stay
 from ...planning.placement.policy import Pinned
 from ...planning.upgrade.next_step import next_step
 from ...planning.upgrade.progress import NodeStep
 from ...work.engine import wait
-from ..drain.stop import POLL, Shutdowns
+from ..drain.stop import Shutdowns
 from ..executor.journal import UnsavedJournal
 from ..executor.state import RunState
 from ..executor.view import ClusterView
+from ..power import reboot
+from ..power.noted import find_left_off, record_left_off, start_noted
+from ..power.reading import POLL, failure_of_task, read_power
+from ..power.recorded import guest_row
+from ..power.shutdown import MORE_TIME
+from ..power.together import Shutdown, record_starts
 from ..selector import Selector
 from ..snapshot.collect import SnapshotParts, collect_snapshot
 from . import service
 from .readiness import probe_node
-from .run import UpgradeRun
+from .run import UpgradeRun, UpgradeTask, progress_of
 from .serving import failing_now
+
+_PARTS = frozenset({"guests", "guest_configs", "storages"})
 
 
 def may_run_on(run: UpgradeRun, names: Sequence[str]) -> bool:
@@ -43,61 +52,157 @@ def guests_of(run: UpgradeRun, name: str) -> list[Guest]:
 
 
 def delays_maintenance(run: UpgradeRun, name: str) -> bool:
-    """Return whether maintenance mode has to wait for the shutdowns. It would try to move a guest that stays."""
+    """Return whether maintenance mode has to stay off while guests stay. It would try to move a guest that stays."""
     return any(guest.managed and guest.running for guest in guests_of(run, name))
 
 
 def shut_down(run: UpgradeRun, name: str) -> None:
-    """Shut the node's guests down, and turn maintenance mode on if that has waited for them.
+    """Shut the node's guests down for the user's own restart, and turn maintenance mode on if that has waited for them.
 
     :raises TaskFailed: a guest still runs.
     """
-    guests = guests_of(run, name)
-    if not guests:
-        return
-    policy = run.task.policy(run.progress.choices, {})
-    if policy.max_down:
-        policy = replace(policy, failing=failing_now(run.task, run.task.resources().guests))
-    view = ClusterView(run.session, policy, run.lease.records, nodes=(name,))
-    only = SnapshotParts(frozenset({"guests", "guest_configs"}), Selector(frozenset(guest.vmid for guest in guests)))
-    view.start_with(collect_snapshot(run.session, only))
-    state = RunState(UnsavedJournal(), stays=[replace(Stay.of(guest, 0, ""), fate=Fate.STOP) for guest in guests])
-    timeout = int(run.request.options["stop_timeout"])
-    shutdowns = Shutdowns(run.session, run.lease, state=state, view=view, timeout=timeout)
-
-    def are_off() -> bool:
-        shutdowns.poll()
-        return shutdowns.over
-
-    labels = {guest.vmid: guest.label for guest in guests}
-    wait(are_off, run.session.clock, None, POLL, f"{format_short_list(list(labels.values()))} to shut down")
-    off = [row for row in state.off if row["vmid"] not in state.not_stopped]
-    run.note(name, stopped=off)
-    for row in off:
-        run.say(labels[row["vmid"]], "is shut down until its node is back", "yellow")
-    if state.not_stopped:
-        causes = [f"{labels[vmid]} still runs: {why.rstrip('.')}" for vmid, why in state.not_stopped.items()]
-        raise TaskFailed(f"{name} cannot restart. {format_short_clauses(causes)}. Shut it down, and run this again.")
+    shutdowns = _shutdowns(run, name)
+    shutdowns.cluster.run(shutdowns.carry_out(), f"the guests of {name} to shut down")
+    _require_none_failed(run, name, shutdowns.state)
+    _announce(run, name, guests_of(run, name))
     if service.set_maintenance(run, name, True, check=True):
         service.take_out_of_service(run, [name])
 
 
-def start_early(run: UpgradeRun) -> None:
-    """Start the guests of the nodes that have passed their checks, or that have failed before their restart.
+def reboot_with_guests(run: UpgradeRun, name: str) -> bool:
+    """Let the node shut its guests down and reboot by itself, and wait until the cluster answers after that step.
 
-    They need not wait for Ceph, or for the end of maintenance mode. Those under HA do, and the others keep their order.
+    Return False if no guest has to be shut down.
+
+    :raises TaskFailed: a guest has not shut down, so the node has started the others again.
+    """
+    groups: list[list[Shutdown]] = []
+    if reboot.state_of_step(run.session, run.host, name) != "active":
+        shutdowns = _shutdowns(run, name)
+        groups = shutdowns.cluster.run(shutdowns.admit(), f"a task on a guest of {name}")
+        _require_none_failed(run, name, shutdowns.state)
+        if not groups:
+            return False
+        service.set_noout(run, [name])
+        everyone = [item for group in groups for item in group]
+        run.session.retry(lambda: record_starts(run.session, run.lease, everyone))
+        _announce(run, name, [item.guest for item in everyone])
+        # The lease cannot be renewed while a router is off.
+        run.save(lease_s=round(reboot.longest_s(groups) + run.request.back_timeout))
+        reboot.start_step(run.session, run.host, name, groups)
+    _follow_step(run, name, reboot.longest_s(groups) + run.request.back_timeout)
+    return True
+
+
+def _follow_step(run: UpgradeRun, name: str, seconds: float) -> None:
+    """Wait until the node's step is over and the cluster answers. One of its guests may carry this run's traffic."""
+    clock, state = run.session.clock, ""
+    until = clock.monotonic() + seconds
+
+    def is_over() -> bool:
+        nonlocal state, until
+        state = reboot.state_of_step(run.session, run.host, name)
+        if state == "active":
+            until = max(until, clock.monotonic() + run.request.back_timeout)
+            return False
+        with ignoring(ApiError):
+            # Without an answer from the node, only the others tell a reboot from a lost connection.
+            others = run.session.get("/cluster/status") or ()
+            is_down = any(row.get("name") == name and not row.get("online") for row in others)
+            return bool(state) or is_down
+        return clock.monotonic() > until
+
+    wait(
+        lambda: is_over() or clock.monotonic() > until, clock, None, POLL, f"{name} to shut its guests down and reboot"
+    )
+    if state == "failed":
+        reboot.forget_step(run.host)
+        raise TaskFailed(f"{name} has not rebooted. {_why_step_failed(run, name)}")
+    if clock.monotonic() > until:
+        raise TimedOut(f"{name} reboots by itself, but the cluster has not answered for {format_duration(seconds)}.")
+
+
+def _why_step_failed(run: UpgradeRun, name: str) -> str:
+    """Return the sentences about the guests that have kept the node from rebooting."""
+    causes = []
+    for guest in guests_of(run, name):
+        power = run.session.retry(partial(read_power, run.session, guest))
+        if power.unfinished_shutdown_at:
+            why = failure_of_task(run.session, power.history.since(power.unfinished_shutdown_at))
+            causes.append(f"{guest.label} did not shut down ({why})")
+    if not causes:
+        return f"Its guests were started again. The cause is in its journal: journalctl -u {reboot.UNIT}."
+    late = f"If it goes off within {format_duration(reboot.LATE_S)}, {name} starts it again"
+    return f"{format_short_clauses(causes)}, so the other guests were started again. {late}. {MORE_TIME}."
+
+
+def _shutdowns(run: UpgradeRun, name: str) -> Shutdowns:
+    """Return the shutdowns of the guests that stay on the node. The record gets those that have gone off late."""
+    guests = guests_of(run, name)
+    vmids = frozenset(guest.vmid for guest in guests)
+    if left_off := find_left_off(run.lease.records, lambda guest: guest.vmid in vmids):
+        record_left_off(run.lease, left_off)
+    policy = run.task.policy(run.progress.choices, {})
+    if policy.max_down:
+        policy = replace(policy, failing=failing_now(run.task, run.task.resources().guests))
+    view = ClusterView(run.session, policy, run.lease.records, nodes=(name,))
+    view.start_with(collect_snapshot(run.session, SnapshotParts(_PARTS, Selector(vmids))))
+    state = RunState(UnsavedJournal(), stays=[replace(Stay.of(guest, 0, ""), fate=Fate.STOP) for guest in guests])
+    return Shutdowns(run.lease, state, view, timeout=int(run.request.options["stop_timeout"]))
+
+
+def _require_none_failed(run: UpgradeRun, name: str, state: RunState) -> None:
+    if state.not_stopped:
+        labels = {guest.vmid: guest.label for guest in guests_of(run, name)}
+        causes = [f"{labels.get(vmid, vmid)}: {why.rstrip('.')}" for vmid, why in state.not_stopped.items()]
+        raise TaskFailed(f"{name} cannot reboot. {format_short_clauses(causes)}.")
+
+
+def _announce(run: UpgradeRun, name: str, guests: Sequence[Guest]) -> None:
+    owed = {debt.vmid for debt in run.lease.record.stopped}
+    guests = [guest for guest in guests if guest.vmid in owed]
+    run.note(name, stopped=[guest_row(guest, "stopped") for guest in guests])
+    for guest in guests:
+        run.say(guest.label, "is shut down until its node is back", "yellow")
+
+
+def start_left_off_guests(task: UpgradeTask) -> None:
+    """Start the guests that went off after an earlier run had given up, unless their node is about to reboot."""
+    guests = task.session.retry(lambda: find_left_off(task.records, lambda _guest: True))
+    record = task.record() if guests and not task.request.abandon else None
+    if record is not None and record.data:
+        nodes = progress_of(record).nodes.values()
+        staying = {vmid for node in nodes if node.step is NodeStep.RESTART for vmid in node.staying}
+        guests = [guest for guest in guests if guest.vmid not in staying]
+    starts = start_noted(task.records, guests)
+    for text in filter(None, (*starts.warnings, starts.failure)):
+        task.report.say(text, "yellow")
+
+
+def start_early(run: UpgradeRun) -> None:
+    """Start the guests of the nodes that have passed their checks, or that have failed before their reboot.
+
+    They need not wait for Ceph. Those that are HA-managed wait for the end of maintenance mode, and so do the others
+    of a healthy node, to keep their order.
     """
     for name, node in run.progress.nodes.items():
-        if not node.staying or any(guest.managed for guest in guests_of(run, name)):
+        vmids = {debt.vmid for debt in run.lease.record.stopped if debt.node == name}
+        if not vmids or not node.open:
             continue
-        is_healthy = node.step is NodeStep.VERIFY and not node.failure
+        seen = run.task.resources()
+        in_maintenance = node.maintenance or any(item.name == name and item.maintenance for item in seen.nodes)
+        held = {guest.vmid for guest in seen.guests if guest.vmid in vmids and guest.managed and in_maintenance}
+        is_healthy = node.step is NodeStep.VERIFY and not node.failure and bool(node.staying) and not held
         if is_healthy or (node.failure and _has_not_restarted(run, name)):
             # After a failure, the return to service tries again, and fails with the cause.
             with ignoring(ApiError):
-                service.start_guests(run, [name])
+                service.start_guests(run, [name], but=held)
 
 
 def _has_not_restarted(run: UpgradeRun, name: str) -> bool:
     node = run.progress.nodes[name]
     seen = probe_node(run.task, name, but=node.staying)
-    return node.step is NodeStep.RESTART and seen.booted_at is not None and next_step(node, seen) is NodeStep.RESTART
+    is_waiting = (
+        node.step is NodeStep.RESTART and seen.booted_at is not None and next_step(node, seen) is not NodeStep.VERIFY
+    )
+    return is_waiting and reboot.state_of_step(run.session, run.host, name) != "active"

@@ -9,7 +9,7 @@ from typing import Any
 
 from ...api.errors import Invalid, MobilityError, TaskFailed
 from ...work.owner import NotOwner
-from . import batches, drain_hooks, finish, node, start
+from . import batches, drain_hooks, finish, node, start, staying
 from . import round as rounds
 from .roles import refuse_to_drop_privileges
 from .run import UpgradeRun, UpgradeTask
@@ -36,6 +36,8 @@ def run_step(task: UpgradeTask, operator: start.Operator, options: Mapping[str, 
     step = options["step"]
     if step in ("abandon", "resume"):
         refuse_to_drop_privileges(task)
+        if not task.check:
+            staying.start_left_off_guests(task)
     match step:
         case "look":
             return start.gather_role_facts(task)

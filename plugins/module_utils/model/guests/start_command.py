@@ -11,18 +11,20 @@ HA_ROUND_S = 30
 
 The HA manager reads its configuration every 10 s. Until it has seen ``disabled``, it refuses any other state.
 """
+MOVE_LOCKS = ("migrate", "disk")
+"""The locks of a migration, and of the move of a container's volume."""
 _RESUMABLE = frozenset({"paused", "io-error"})
 
 
 def start_command(guest: Guest, *, unlock: bool = False) -> str:
     """Return the shell commands that start or resume a guest that is down, to be run on its node.
 
-    :param unlock: whether the lock of a migration is known to be stale, and is to be removed. Such a lock could also
+    :param unlock: whether the lock of a move is known to be stale, and is to be removed. Such a lock could also
         guard a guest that runs elsewhere.
     """
     tool = "pct" if guest.type == "lxc" else "qm"
     steps = []
-    if unlock and guest.lock == "migrate":
+    if unlock and guest.lock in MOVE_LOCKS:
         steps.append(f"{tool} unlock {guest.vmid}")
     if guest.hastate == "error":
         steps.append(f"ha-manager set {guest.sid} --state disabled")

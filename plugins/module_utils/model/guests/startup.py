@@ -5,12 +5,15 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass
 
 from ...common.grouped import group_by_key
 from ...common.propstring import parse_properties
 from ..cluster.resources import Guest
+
+STOP_TIMEOUT_S = 180
+"""Seconds that a guest has to shut down unless something says otherwise, as when its node reboots."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,7 +36,28 @@ def parse_startup(value: str | None) -> Startup:
     return Startup(numbers.get("order", math.inf), up_s=numbers.get("up", 0), down_s=numbers.get("down", 0))
 
 
-def start_groups(guests: Iterable[Guest], startup_of: Callable[[Guest], Startup]) -> list[list[Guest]]:
-    """Return the groups of guests that start together, the first group first. They stop in the reverse order."""
-    by_order = group_by_key((startup_of(guest).order, guest) for guest in guests)
-    return [list(by_order[order]) for order in sorted(by_order)]
+def shutdown_limit_s(startup: Startup, stop_timeout: float, restart_timeout: float | None = None) -> int:
+    """Return the seconds that a guest may take to shut down. Its own setting can only give it more.
+
+    :param restart_timeout: the limit that the user has given for restart migrations, if this is one.
+    """
+    return int(restart_timeout or max(stop_timeout, startup.down_s))
+
+
+def start_groups(
+    guests: Iterable[Guest], startup_of: Callable[[Guest], Startup], servers: Mapping[int, Collection[int]]
+) -> list[list[Guest]]:
+    """Return the groups of guests that start together, the first group first. They stop in the reverse order.
+
+    :param servers: by VMID, the guests that serve the disks of a guest. It comes after them, whatever its order.
+    """
+    guests = list(guests)
+    places = {guest.vmid: (startup_of(guest).order, 0) for guest in guests}
+    clients = sorted(places.keys() & servers.keys())
+    # A server can be the client of another. A circle of them ends with the last pass.
+    for _pass in clients:
+        for vmid in clients:
+            for order, depth in (places[server] for server in servers[vmid] if server in places):
+                places[vmid] = max(places[vmid], (order, depth + 1))
+    by_place = group_by_key((places[guest.vmid], guest) for guest in guests)
+    return [list(by_place[place]) for place in sorted(by_place)]

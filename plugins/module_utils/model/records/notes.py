@@ -32,11 +32,11 @@ class NoteKind(enum.Enum):
     HOOKS = "hooks-"
     """The guests of a node for which the user's ``after_drain`` has yet to run."""
     DISK_MOVE = "disks-of-"
-    """A guest that is shut down while its disks move."""
+    """The name of ``RESTART`` for a move of disks, up to 1.4.0. It is only read."""
     LIVE_MOVE = "move-of-"
-    """VMs that ran when ``migrate`` began."""
+    """Guests that ran when ``migrate`` began."""
     RESTART = "restart-of-"
-    """A VM that ``migrate`` shuts down in order to move it."""
+    """A guest that was asked to shut down, and whose start no record of work owes."""
 
     def subject(self, about: object = "") -> str:
         """Return the subject under which a note of this kind about something is stored."""

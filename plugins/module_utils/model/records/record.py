@@ -20,7 +20,7 @@ from ...common.names import TaskSubject
 from ..cluster.resources import Node
 from .guest_changes import GuestChanges
 
-FORMAT = 5
+FORMAT = 6
 """The newest format of records. Only those that need it are written in it: see :func:`format_of`.
 
 Records of format 1 are only in nested pools, and are removed without a last revision.
@@ -29,6 +29,7 @@ Format 3 adds safeguards, and the versions and health of an upgrade. An older re
 Format 4 adds HA rules that are disabled for a while, the identities of guests, and moved disks to the note on offsite
 jobs. A guest in an older record is the one that had its ID when the record was last written.
 Format 5 adds what was changed about guests, and upgrades with ``pinned=auto``.
+Format 6 adds what the start of a guest waits for: its storage servers, and its guest agent.
 """
 PARENT_POOL = "pve-mobility"
 MAX_UNPACKED_BYTES = 2_000_000
@@ -105,6 +106,8 @@ class RecordedGuest:
     :ivar home: the node from which earlier work took the guest, if that was not undone yet.
     :ivar marks: the marks by which the guest is recognized; see :mod:`identity`.
     :ivar since: the Unix time at which the guest was recorded.
+    :ivar servers: the VMIDs of the guests that serve its disks, and so start before it.
+    :ivar agent: whether its guest agent has answered before its shutdown.
     """
 
     vmid: int
@@ -112,6 +115,8 @@ class RecordedGuest:
     home: str = field(default="", compare=False)
     marks: str = field(default="", compare=False)
     since: int = field(default=0, compare=False)
+    servers: tuple[int, ...] = field(default=(), compare=False)
+    agent: bool = field(default=False, compare=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -152,7 +157,7 @@ class WorkRecord:
     safeguards: tuple[str, ...] = ()
     through_eight: bool = False
     data: Mapping[str, object] = field(default_factory=dict)
-    format: int = FORMAT - 1
+    format: int = 4
     problem: str = ""
 
     @property
@@ -361,11 +366,14 @@ def printable_line(text: str) -> str:
 def format_of(record: WorkRecord) -> int:
     """Return the oldest format that holds a record, so that older controllers can finish as much work as possible.
 
-    They would drop the changes of guests without a word, and take ``pinned=auto`` for a damaged record.
+    They would drop the changes of guests or the order of their starts without a word, and take ``pinned=auto`` for a
+    damaged record.
     """
+    if any(debt.servers or debt.agent for debt in record.stopped):
+        return 6
     choices = record.data.get("choices")
     is_auto = isinstance(choices, Mapping) and choices.get("pinned") == "auto"
-    return FORMAT if record.owed_changes or is_auto else FORMAT - 1
+    return 5 if record.owed_changes or is_auto else 4
 
 
 def encode_record(record: WorkRecord) -> str:

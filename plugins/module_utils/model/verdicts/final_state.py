@@ -37,6 +37,7 @@ class GuestStart:
     :ivar moved_live_at: Unix time at which the live move of a VM under HA began; 0 for other guests.
     :ivar move_failed: whether the guest's move was seen to fail, so that HA is about to start the guest again if it is
         off.
+    :ivar left_off: whether the run has shut the guest down, and could not start it. That shutdown excuses nothing.
     """
 
     guest: Guest
@@ -45,6 +46,7 @@ class GuestStart:
     arrived: bool = True
     moved_live_at: int = 0
     move_failed: bool = False
+    left_off: bool = False
 
 
 def moved_live_at(row: Mapping[str, Any]) -> int:
@@ -109,7 +111,8 @@ class GuestEnd:
 
         HA starts its own guests.
         """
-        return start_command(self.guest, unlock=True) if self.end is End.DOWN else ""
+        is_stale = self.guest.lock != "disk" or self.start.left_off
+        return start_command(self.guest, unlock=is_stale) if self.end is End.DOWN else ""
 
     def as_casualty(self) -> dict[str, Any]:
         """Return the guest's row for ``casualties`` of a result."""
@@ -211,7 +214,7 @@ class ClosingLook:
             return "it is being backed up"
         if guest.status in ("stopped", "postmigrate", "finish-migrate") and _is_moving(guest):
             return "it is being moved"
-        if guest.running and guest.status != "prelaunch":
+        if start.left_off or (guest.running and guest.status != "prelaunch"):
             return ""
         if guest.managed:
             # The HA manager stops guests with tasks too, also for a move.

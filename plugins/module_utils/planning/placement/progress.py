@@ -34,6 +34,7 @@ class DrainMove:
     :ivar decided, error, started: the result of the move's last check, the failure to report, and whether an attempt
         was followed. They only cover this run.
     :ivar ran: whether the guest worked when an attempt that this run followed began.
+    :ivar no_start: the sentence about a guest that did not start on its target.
     """
 
     move: Move
@@ -52,6 +53,7 @@ class DrainMove:
     error: MobilityError | None = None
     started: bool = False
     ran: bool = False
+    no_start: str = ""
 
     @property
     def open(self) -> bool:
@@ -87,6 +89,7 @@ class DrainMove:
             arrived=False,
             moved_live_at=moved_live_at(self.row),
             move_failed=self.stage == FAILED and self.error is not None and self.error.kind == "task_failed",
+            left_off=self.error is not None and bool(self.error.details.get("left_off")),
         )
 
     def common_row_fields(self) -> dict[str, Any]:

@@ -124,7 +124,7 @@ def drain_verdict(goal: DrainGoal, history: DrainHistory, look: ClosingLook) -> 
     fatal = [end for end in ends if end.failed and end.guest.vmid not in failed and not _is_excused(goal, end)]
     harmed = [end for end in ends if end.guest.vmid in failed]
     failures = [
-        _describe_failed_moves(goal, entries, left, look) + start_instructions(harmed),
+        _describe_failed_moves(goal, entries, left, look, history.not_stopped) + start_instructions(harmed),
         describe_failed_guests(fatal),
     ]
     if look.problem:
@@ -191,7 +191,7 @@ def _explain_left_guest(goal: DrainGoal, history: DrainHistory, look: ClosingLoo
     fate = Fate.HOLDS
     leaves_later = in_backup = False
     if guest.vmid in history.not_stopped:
-        why, remedy = history.not_stopped[guest.vmid], "shut it down by hand"
+        why, remedy = history.not_stopped[guest.vmid], "give it more time, or shut it down by hand"
     elif entry is not None and entry.stage == MAINTENANCE:
         why, remedy, leaves_later = "an HA rule prefers this node", _LEAVES_LATER, True
     elif entry is not None and entry.stage == FAILED:
@@ -224,14 +224,19 @@ def _why_backup_may_start(look: ClosingLook, guest: Guest) -> str:
 
 
 def _describe_failed_moves(
-    goal: DrainGoal, entries: Sequence[DrainMove], left: Sequence[LeftGuest], look: ClosingLook
+    goal: DrainGoal,
+    entries: Sequence[DrainMove],
+    left: Sequence[LeftGuest],
+    look: ClosingLook,
+    not_stopped: Container[int],
 ) -> str:
     """Return the failure message about guests that did not move or have died; empty if there are none."""
     causes = {entry.move.label: _result_row(entry, look)["msg"] for entry in entries if entry.stage == FAILED}
     explained = {entry.move.guest for entry in entries if entry.stage == FAILED}
     explained |= {item.guest.vmid for item in left if item.leaves_later}
     for item in left:
-        if item.fate is Fate.HOLDS and item.busy and item.guest.vmid not in explained and not goal.skips_pinned:
+        is_in_the_way = item.busy or item.guest.vmid in not_stopped
+        if item.fate is Fate.HOLDS and is_in_the_way and item.guest.vmid not in explained and not goal.skips_pinned:
             causes[item.guest.label] = f"{item.guest.label}: {item.why}"
     if not causes:
         return ""
@@ -248,7 +253,7 @@ def _describe_failed_moves(
             more += f" {format_short_list(stayed)} did not move either."
     moved = f"{sum(entry.arrived for entry in entries)} of {format_count(len(entries), 'guest')} moved"
     if spared := [item.guest.label for item in left if item.fate is Fate.STOP and item.busy]:
-        moved += f". {format_short_list(spared)} {singular_or_plural(spared, 'was', 'were')} not shut down"
+        moved += f". {format_short_list(spared)} {singular_or_plural(spared, 'is', 'are')} not shut down"
     if still_off := [item.guest.label for item in left if item.guest.vmid in goal.owed_start and not item.busy]:
         verb = singular_or_plural(still_off, "stays", "stay")
         moved += f". {format_short_list(still_off)} {verb} shut down until state=restored or state=returned"

@@ -9,29 +9,27 @@ from dataclasses import replace
 from typing import Any
 
 from ...api import read
-from ...api.errors import ApiError, MaybeSent, PermissionDenied, TaskFailed
+from ...api.errors import ApiError, MobilityError, PermissionDenied, TaskFailed
 from ...api.session import Session
-from ...api.task_list import (
-    STOPS,
-    newest_tasks,
-)
 from ...common.ignoring import ignoring, log_ignored
 from ...common.quantity import format_short_list, singular_or_plural
 from ...model.cluster.condition import guest_status
 from ...model.cluster.resources import Guest
 from ...model.guests.startup import Startup, parse_startup, start_groups
-from ...work.engine import WorkGroup, wait
-from ...work.owner import NotOwner
+from ...model.records.record import RecordedGuest
+from ...work.engine import wait
 from ...work.record import Lease
 from ...work.report import Report
-from ...work.steps import ClusterSteps, StepRunner, Steps
+from ...work.steps import ClusterSteps, Steps
+from ..guest.find import locate_with_status
+from ..guest.halted import halted_by
+from ..guest.proofs import NO_PROOFS, Proofs
 from ..locate import LIST_LAG_S, read_resources
 from ..rights import read_rights, require_privileges
-from .disk_note import remove_notes
-from .find import locate_with_status
-from .halted import halted_by
-from .proofs import NO_PROOFS, Proofs
-from .start import POLL, QUEUED_S, start_guest
+from .booted import await_boot
+from .comeback import bring_back, commands_to_start
+from .owed import OwedStarts
+from .reading import POLL, read_power
 
 
 def guest_row(guest: Guest, state: str) -> dict[str, Any]:
@@ -57,26 +55,27 @@ def start_stopped(
 
     :param nodes: the nodes whose shut down guests are to be started; None for all.
     :param but: guests that stay off for now.
-    :raises TaskFailed: some guests do not run; they stay in the record.
+    :raises TaskFailed: some guests do not run; they stay in the record. ``started`` has the rows of the others.
     """
     due = {item.vmid for item in lease.record.stopped if nodes is None or item.node in nodes} - set(but)
     if not due:
         return []
     guests = [guest for guest in session.retry(lambda: read_resources(session)).guests if guest.vmid in due]
     failed = _start_in_order(session, guests, lease, proofs)
-    remove_notes(session, [guest for guest in guests if guest.vmid not in failed])
     if len(guests) < len(due):
         # The others were deleted, unless this user may not see them.
         require_privileges(read_rights(session), ["drain"], "to find the guests that were shut down")
     lease.save(stopped=tuple(item for item in lease.record.stopped if item.vmid not in due or item.vmid in failed))
-    _require_started(guests, failed)
-    _wait_until_listed_as_running(session, due)
+    running = due - failed.keys()
+    wait_until_listed_as_running(session, running)
     if any(guest.managed for guest in guests):
         guests = [guest for guest in session.retry(lambda: read_resources(session)).guests if guest.vmid in due]
-    return [guest_row(guest, "started") for guest in guests]
+    rows = [guest_row(guest, "started") for guest in guests if guest.vmid in running]
+    require_started(session, guests, failed, started=rows)
+    return rows
 
 
-def _wait_until_listed_as_running(session: Session, vmids: Collection[int]) -> None:
+def wait_until_listed_as_running(session: Session, vmids: Collection[int]) -> None:
     """Wait for the list of guests. The next plan would take them for stopped, and count them against their budgets."""
 
     def are_listed() -> bool:
@@ -88,10 +87,11 @@ def _wait_until_listed_as_running(session: Session, vmids: Collection[int]) -> N
 def _start_in_order(session: Session, guests: Sequence[Guest], lease: Lease, proofs: Proofs) -> dict[int, str]:
     """Start guests as a node does when it boots, also after one has failed. Return by ID why some do not serve."""
     startups = {guest.vmid: _read_startup(session, guest) for guest in guests} if len(guests) > 1 else {}
-    groups = start_groups(guests, lambda guest: startups.get(guest.vmid, Startup()))
+    servers = {debt.vmid: debt.servers for debt in lease.record.stopped if debt.servers}
+    groups = start_groups(guests, lambda guest: startups.get(guest.vmid, Startup()), servers)
     failed: dict[int, str] = {}
     for group in groups:
-        failed |= start_all(session, group, lease, proofs)
+        failed |= start_all(OwedStarts(lease.records, lease), group, proofs)
         if group is not groups[-1]:
             delays = {guest: startups[guest.vmid].up_s for guest in group if guest.vmid not in failed}
             _wait_for_delays(session, lease, delays)
@@ -136,90 +136,75 @@ def start_left_off(session: Session, lease: Lease, report: Report) -> None:
     if not vmids:
         return
     restarting_vms = {changes.vmid for changes in lease.record.changes if changes.restarted}
-    guests = []
-    for guest in read_resources(session).guests:
-        if guest.vmid not in vmids or guest.managed or guest.lock:
-            continue
-        if guest.type == "qemu":
-            # Its shutdown is a request like a user's, and may still be in progress.
-            if guest.vmid in restarting_vms and (is_stopping(session, guest) or not read.is_running(session, guest)):
-                guests.append(guest)
-            continue
-        now = replace(guest, status=read_status(session, guest_row(guest, "")))
-        # A user who has shut the container down meanwhile wants it to stay off.
-        if now.status == "stopped" and not halted_by(session, now, [guest.node]):
-            guests.append(guest)
-    _require_started(guests, start_all(session, guests, lease))
-    _wait_until_listed_as_running(session, {guest.vmid for guest in guests} | (restarting_vms & vmids))
+    moved = (guest for guest in read_resources(session).guests if guest.vmid in vmids and not guest.lock)
+    guests = [guest for guest in moved if _was_asked_to_shut_down(session, guest, guest.vmid in restarting_vms)]
+    require_started(session, guests, start_all(OwedStarts(lease.records, lease), guests))
+    wait_until_listed_as_running(session, {guest.vmid for guest in guests} | (restarting_vms & vmids))
     for guest in guests:
         report.say(f"  {guest.label}  is running again; an interrupted move had left it off")
 
 
-def start_all(
-    session: Session, guests: Iterable[Guest], lease: Lease | None, proofs: Proofs = NO_PROOFS
-) -> dict[int, str]:
-    """Start guests, all at a time, and wait until they serve. Return by ID why some do not."""
-    group: WorkGroup[Guest, StepRunner] = WorkGroup(session.clock)
-    for guest in guests:
-        group.add(guest, StepRunner(_restart(ClusterSteps(session), guest, lease, proofs)))
-    failed: dict[int, str] = {}
+def _was_asked_to_shut_down(session: Session, guest: Guest, restarts: bool) -> bool:
+    """Return whether the move of a guest has left it off, or may still do so.
 
-    def poll_starts() -> bool:
-        if lease is not None:
-            lease.keep_alive()
-        for guest, _lane, error in group.poll():
-            if isinstance(error, PermissionDenied | NotOwner):
-                raise error
-            if error is not None:
-                failed[guest.vmid] = error.message
-        return not group.items
-
-    def describe_wait() -> str:
-        labels = [guest.label for guest in group.items]
-        return f"{format_short_list(labels)} to start"
-
-    wait(poll_starts, session.clock, None, 1.0, describe_wait)
-    return failed
+    :param restarts: whether it is a VM that moves with a restart.
+    """
+    if guest.type == "qemu" and not restarts:
+        return False
+    if guest.type == "lxc" and not guest.managed:
+        now = replace(guest, status=read_status(session, guest_row(guest, "")))
+        # A user who has shut the container down meanwhile wants it to stay off.
+        return now.status == "stopped" and not halted_by(session, now, [guest.node])
+    # The shutdown is a request like a user's.
+    power = read_power(session, guest)
+    is_late = power.guest.running and bool(power.unfinished_shutdown_at)
+    return power.is_off or power.is_going_down or is_late or power.guest.hastate == "relocate"
 
 
-def _restart(cluster: ClusterSteps, guest: Guest, lease: Lease | None, proofs: Proofs) -> Steps:
-    """Wait for a running shutdown to end, start the guest, and wait for its proof."""
-    session = cluster.session
-
-    def ask() -> Any:
-        if lease is not None:
-            lease.check()
-        if guest.managed:
-            return session.put(f"/cluster/ha/resources/{guest.sid}", {"state": "started"})
-        return session.post(f"{guest.path}/status/start")
-
-    # The guest may still run, but not for long.
-    until = session.clock.monotonic() + QUEUED_S
-    while (yield from cluster.ask(is_stopping, session, guest)):
-        if session.clock.monotonic() > until:
-            raise TaskFailed("It is still being shut down.")
-        yield POLL
-    was_asked = yield from start_guest(cluster, guest.path, ask=ask, ha=guest.managed)
-    if guest.managed and not was_asked:
-        # The HA manager may have yet to act on the request to stop it.
-        with ignoring(MaybeSent):
-            yield from cluster.ask(ask)
-    if proofs.is_possible(guest):
-        yield from proofs.require(cluster, guest)
+def start_all(owed: OwedStarts, guests: Sequence[Guest], proofs: Proofs = NO_PROOFS) -> dict[int, str]:
+    """Start guests, all at a time, and wait until they have booted. Return by ID why some have not."""
+    cluster = ClusterSteps(owed.records.session)
+    debts = {debt.vmid: debt for debt in owed.lease.record.stopped} if owed.lease is not None else {}
+    lanes = {guest.vmid: _start(cluster, guest, owed, debts.get(guest.vmid), proofs) for guest in guests}
+    what = f"{format_short_list([guest.label for guest in guests])} to start"
+    keep_alive = owed.lease.keep_alive if owed.lease is not None else lambda: None
+    errors: dict[int, MobilityError] = cluster.run(cluster.side_by_side(lanes), what, keep_alive)
+    for error in errors.values():
+        if isinstance(error, PermissionDenied):
+            raise error
+    return {vmid: error.message for vmid, error in errors.items()}
 
 
-def is_stopping(session: Session, guest: Guest) -> bool:
-    """Return whether a task is shutting the guest down."""
-    return bool(newest_tasks(session, guest.node).of_guest(guest.vmid).of_type(*STOPS).running())
+def _start(cluster: ClusterSteps, guest: Guest, owed: OwedStarts, debt: RecordedGuest | None, proofs: Proofs) -> Steps:
+    """Wait for the storages that guests serve, start the guest, and wait until it has booted."""
+    clock = cluster.session.clock
+    until = clock.monotonic() + proofs.timeout
+    if debt is not None and debt.servers:
+        while not (yield from cluster.ask(_has_its_storages, cluster.session, guest)) and clock.monotonic() < until:
+            yield POLL
+    warnings = yield from bring_back(cluster, guest, owed)
+    agent = debt is not None and debt.agent
+    warnings += yield from await_boot(cluster, guest, proofs, agent=agent, in_budget=proofs.is_in_budget(guest))
+    if warnings and clock.announce is not None:
+        clock.announce(f"  {' '.join(warnings)}")
 
 
-def _require_started(guests: Iterable[Guest], failed: Mapping[int, str]) -> None:
-    """Raise :class:`TaskFailed` if any of the guests has failed to start."""
-    if names := [guest.label for guest in guests if guest.vmid in failed]:
+def _has_its_storages(session: Session, guest: Guest) -> bool:
+    """Return whether no storage of a guest is known to be inactive on its node."""
+    needed = read.config(session, guest).storages
+    rows = session.get(f"/nodes/{guest.node}/storage") or ()
+    return all(int(row.get("active") or 0) for row in rows if row["storage"] in needed)
+
+
+def require_started(session: Session, guests: Iterable[Guest], failed: Mapping[int, str], **details: Any) -> None:
+    """Raise :class:`TaskFailed` with these details if any of the guests has failed to start."""
+    if down := [guest for guest in guests if guest.vmid in failed]:
+        names = [guest.label for guest in down]
         raise TaskFailed(
             f"{', '.join(names)} {singular_or_plural(names, 'was', 'were')} stopped earlier and did not start again:"
-            f" {failed[min(failed)]}",
+            f" {failed[min(failed)].rstrip('.')}. {commands_to_start(session, down)}".strip(),
             guests=sorted(failed),
+            **details,
         )
 
 
