@@ -21,6 +21,7 @@
 #   bwlimit: limit of each move, such as 100M
 #   start_until: time of day after which no new move starts
 #   allow_stop (false): restart containers to move their volumes
+#   stop_timeout (3m): how long a guest may take to shut down for that
 #   accept: IDs of findings to accept
 #   report: a file, .html, .md or .json
 #   require_empty (true): fail if something is left
@@ -57,6 +58,7 @@
           # Ansible warns about a variable with the name until, but it works too.
           start_until: "{{ until | default('') }}"
           allow_stop: false
+          stop_timeout: 3m
           accept: []
           report: ""
           require_empty: true
@@ -80,6 +82,7 @@
         drain_storage_bwlimit: "{{ variables.given.bwlimit }}"
         drain_storage_until: "{{ variables.given.start_until }}"
         drain_storage_allow_stop: "{{ variables.given.allow_stop }}"
+        drain_storage_stop_timeout: "{{ variables.given.stop_timeout }}"
         drain_storage_accept: "{{ variables.given.accept }}"
         drain_storage_report: "{{ variables.given.report }}"
         drain_storage_require_empty: "{{ variables.given.require_empty }}"

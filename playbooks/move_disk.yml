@@ -22,6 +22,7 @@
 #   format (unchanged if possible): raw, qcow2 or vmdk
 #   delete (false): delete the old disks. Otherwise the guest keeps them as unused disks.
 #   allow_stop (false): restart a container to move its volumes
+#   stop_timeout (3m): how long the guest may take to shut down for that
 #   bwlimit: limit of each move, such as 100M
 #   accept: IDs of findings to accept
 #   move_timeout (0): how long to wait, such as 1h; 0 means no limit
@@ -41,6 +42,7 @@
           format: ""
           delete: false
           allow_stop: false
+          stop_timeout: 3m
           bwlimit: ""
           accept: []
           # Ansible warns about a variable with the name timeout, but it works too.
@@ -56,6 +58,7 @@
         format: "{{ variables.given.format or omit }}"
         delete: "{{ variables.given.delete }}"
         allow_stop: "{{ variables.given.allow_stop }}"
+        stop_timeout: "{{ variables.given.stop_timeout }}"
         bwlimit: "{{ variables.given.bwlimit or omit }}"
         accept: "{{ variables.given.accept }}"
         timeout: "{{ variables.given.move_timeout }}"

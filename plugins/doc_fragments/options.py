@@ -21,7 +21,7 @@ options:
     type: bool
     default: false
   stop_timeout:
-    description: Seconds to wait for a guest to shut down.
+    description: Seconds that a guest has to shut down, unless C(down) in its option C(startup) gives it more.
     type: str
     default: 3m
   bwlimit:

@@ -79,9 +79,15 @@ options:
     type: bool
     default: false
     version_added: 1.4.0
-  restart_timeout:
+  stop_timeout:
     description:
-      - Seconds to wait for a container to shut down for its move. As with O(bwlimit), not for guests under HA.
+      - Seconds that a guest has for each shutdown, unless C(down) in its option C(startup) gives it more.
+      - HA kills a VM at that limit, which stops the run. Any other guest is watched for as long again. If it goes off
+        even later, the next run starts it.
+    type: str
+    default: 3m
+  restart_timeout:
+    description: The time for the shutdown of a restart migration, instead of O(stop_timeout) and C(down).
     type: str
   sync_first:
     description:

@@ -133,10 +133,6 @@ options:
   step:
     description: Number of the step in O(plan) to run. Defaults to the step for O(node).
     type: int
-  stop_timeout:
-    description: Seconds to wait for a guest to shut down on the node, unless its C(startup) allows more.
-    type: str
-    default: 3m
   journal:
     description:
       - File for the plan and the timings, on the machine where the module runs. Defaults to a file per cluster and node
@@ -391,7 +387,6 @@ SPEC = spec(
     hooks={"type": "list", "elements": "str", "choices": ["before_drain", "after_drain"], "default": []},
     plan={"type": "raw"},
     step={"type": "int"},
-    stop_timeout={"type": "str", "default": "3m"},
     accept={"type": "list", "elements": "str", "default": []},
     isolated={"type": "bool", "default": False},
     report={"type": "path"},

@@ -144,6 +144,17 @@ execution/offsite/restore_guest.py:
   ha-manager remove: test_advice_elsewhere::test_a_guest_that_ha_may_still_start
   zfs rename: test_offsite_restore::test_an_old_replica_is_kept_and_the_remedy_works
   zfs set: test_advice_elsewhere::test_a_restored_disk_that_stayed_thin
+execution/power/comeback.py:
+  qm|pct start: test_power::test_the_command_for_a_late_guest_starts_it
+execution/power/reboot.py:
+  ha-manager set --state started: sent
+  qm stop: sent
+  qm wait --timeout: sent
+  qm|pct shutdown --timeout: sent
+  qm|pct start: sent
+  systemctl reboot: sent
+  systemctl start: sent
+  systemctl stop: sent
 execution/packages/apt.py:
   apt-get -s: looks
 execution/packages/boot_loader.py:
@@ -219,6 +230,8 @@ execution/storage/zfs_standard.py:
   zpool status: looks
 execution/upgrade/canary.py:
   ansible-playbook pve.mobility.migrate: test_upgrade_canary::test_the_printed_command_works_and_later_windows_cope
+execution/upgrade/staying.py:
+  journalctl -u: looks
 execution/upgrade/effect.py:
   systemctl restart: test_advice_nodes::test_services_that_run_old_code
 execution/upgrade/finish.py:
@@ -233,7 +246,6 @@ execution/upgrade/service.py:
   ceph osd unset-group: test_upgrade_oddities::test_noout_that_cannot_be_cleared_is_named
   ha-manager crm-command node-maintenance: test_advice_nodes::test_all_that_an_abandoned_upgrade_still_holds
   qm|pct set --onboot: test_advice_nodes::test_all_that_an_abandoned_upgrade_still_holds
-  qm|pct start: test_advice_nodes::test_all_that_an_abandoned_upgrade_still_holds
 execution/upgrade/node_health.py:
   apt-get install: real/test_bootable::test_the_advice_builds_the_modules_of_the_next_kernel
   dkms autoinstall: real/test_bootable::test_the_advice_builds_the_modules_of_the_next_kernel

@@ -132,6 +132,7 @@ OBEYED = {
     "bwlimit": ("100M", lambda seen: str(seen.sent(VM, "bwlimit")) == "102400"),
     "target_storage": ("missing", lambda seen: not seen.starts),
     "with_conntrack_state": (True, lambda seen: seen.sent(VM, "with-conntrack-state")),
+    "stop_timeout": ("78s", lambda seen: str(seen.sent(CT, "timeout")) == "78"),
     "restart_timeout": ("77s", lambda seen: str(seen.sent(CT, "timeout")) == "77"),
     "sync_first": (True, lambda seen: seen.syncs >= 3),
     "sync_max_age": ("1s", lambda seen: seen.syncs >= 3),

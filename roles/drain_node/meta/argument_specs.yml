@@ -82,7 +82,7 @@ argument_specs:
         type: dict
         default: {}
       drain_node_stop_timeout:
-        description: Seconds to wait for a guest to shut down.
+        description: Seconds that a guest has for each shutdown, also that of a restart migration.
         type: str
         default: 3m
       drain_node_journal:

@@ -57,6 +57,7 @@
         policy: "{{ drain_node_whole }}"
         # In check mode, the node is still in maintenance mode.
         accept: "{{ drain_node_accept + (['node-maintenance'] if ansible_check_mode and drain_node_switched is not skipped else []) }}"
+        stop_timeout: "{{ drain_node_stop_timeout }}"
         exclude: "{{ drain_node_exclude }}"
         hooks: "{{ drain_node_hook_names }}"
         drop_safeguards: "{{ drain_node_drop_safeguards }}"

@@ -8,6 +8,7 @@ drain_storage_parallel: 2
 drain_storage_bwlimit: "0"
 drain_storage_reserve: 5
 drain_storage_allow_stop: false
+drain_storage_stop_timeout: 3m
 drain_storage_accept: []
 drain_storage_until: ""
 drain_storage_report: ""

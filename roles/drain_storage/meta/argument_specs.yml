@@ -48,6 +48,10 @@ argument_specs:
         description: Whether to shut down running containers, move their volumes, and start them again.
         type: bool
         default: false
+      drain_storage_stop_timeout:
+        description: Seconds that a guest has to shut down.
+        type: str
+        default: 3m
       drain_storage_accept:
         description: IDs of findings that must not keep a disk from moving.
         type: list

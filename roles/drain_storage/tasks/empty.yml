@@ -39,6 +39,7 @@
     bwlimit: "{{ omit if drain_storage_bwlimit | string == '0' else drain_storage_bwlimit }}"
     reserve: "{{ drain_storage_reserve }}"
     allow_stop: "{{ drain_storage_allow_stop }}"
+    stop_timeout: "{{ drain_storage_stop_timeout }}"
     accept: "{{ drain_storage_accept }}"
     report: "{{ drain_storage_report or omit }}"
     start_for: "{{ drain_storage_seconds if drain_storage_until | length > 0 else omit }}"

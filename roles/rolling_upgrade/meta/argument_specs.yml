@@ -247,7 +247,7 @@ argument_specs:
         type: str
         default: ""
       rolling_upgrade_stop_timeout:
-        description: Seconds to wait for a guest to shut down.
+        description: Seconds that a guest has for each shutdown, also that of a restart migration.
         type: str
         default: 3m
       rolling_upgrade_maintenance_timeout:

@@ -29,7 +29,7 @@ from tests.real.shells.served_lab import served
 PACKAGES = ("ethtool", "iproute2", "iputils-ping", "locales", "python3-apt", "python3-fusepy", "zsh")
 STAND_INS = """
     ceph corosync-cfgtool corosync-quorumtool ha-manager pct proxmox-boot-tool pve-zsync pve8to9 pvecm pvesh pvesm pvesr
-    pveversion qm systemctl uname zfs zpool
+    pveversion qm systemctl systemd-run uname zfs zpool
 """.split()
 LAB_FOLDERS = ("/etc/pve", "/etc/cron.d", "/var/lib/pve-zsync")
 LOG = "/tmp/commands"

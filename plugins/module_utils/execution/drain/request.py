@@ -105,7 +105,7 @@ def from_options(options: Mapping[str, Any]) -> DrainRequest:
     node = str(options.get("node") or "").strip()
     if not node and options.get("step") is None:
         raise Invalid("node is empty. Set it to the node to drain.")
-    check_minimum(options, stop_timeout=1, timeout=0)
+    check_minimum(options, timeout=0)
     policy, plan = parse_move_policy(options), read_plan(options.get("plan"))
     if node in (policy.to or ()):
         raise Invalid(f"{node} is the node to drain, so it cannot be a target (to).")

@@ -114,6 +114,7 @@ class DiskDeparture:
             delete=not item.renamed,
             bwlimit=run.options.get("bwlimit") and int(run.options["bwlimit"]),
             allow_stop=self.stops,
+            stop_timeout=run.options["stop_timeout"],
             accept=run.accept,
             timeout=run.options["timeout"],
             only_new_id=item.renamed,

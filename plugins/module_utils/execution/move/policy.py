@@ -56,6 +56,7 @@ POLICY = {
     "target_storage": PolicyOption("raw"),
     "with_conntrack_state": PolicyOption("bool"),
     "trim": PolicyOption("bool", False),
+    "stop_timeout": PolicyOption("str", "3m", unit=parse_seconds),
     "restart_timeout": PolicyOption("str", unit=parse_seconds),
     "sync_first": PolicyOption("bool"),
     "sync_max_age": PolicyOption("str", "15m", unit=parse_seconds),
@@ -83,6 +84,7 @@ def parse_move_policy(options: Mapping[str, Any], *, parallel_in_all: bool = Fal
     :raises Invalid: an option has an invalid value.
     """
     check_minimum(options, parallel=0, parallel_target=0, parallel_cluster=0, bwlimit=0, restart_timeout=1, max_pause=0)
+    check_minimum(options, stop_timeout=1)
     given = {name: value for name, value in options.items() if value is not None}
     usual = ParallelLimits()
     parallel = given.get("parallel", usual.source)

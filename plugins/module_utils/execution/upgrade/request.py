@@ -34,7 +34,7 @@ PART_CHECKS = (*health.COMMANDS, KEYS_CHECK, DKMS_CHECK)
 NEWEST = "newest"
 _BUILT_IN_TASKS = {"before": "", "install": "install.yml", "restart": "restart.yml", "after": ""}
 _BUILT_IN_TASKS |= {"before_drain": "", "after_drain": ""}
-_TIMEOUTS = ("stop", "maintenance", "back", "settle", "backup")
+_TIMEOUTS = ("maintenance", "back", "settle", "backup")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
