@@ -385,7 +385,7 @@ class GuestReader:
         traits = Traits(
             spec.size("memory_used"), spec.rate("dirty_rate", base.dirty_rate), spec.size("working_set"), shutdown,
             spec.number("cpu_load", base.cpu_load), boot, spec.flag("guest_agent", True), spec.names("failing"),
-            spec.flag("bootable", True), spec.names("reading"), spec.names("addresses"),
+            spec.flag("bootable", True), spec.names("reading"), spec.names("addresses"), spec.names("mounted"),
         )  # fmt: skip
         if traits != base:
             self._cluster.traits[guest.vmid] = traits
@@ -395,7 +395,7 @@ KINDS = {"vm": "qemu", "qemu": "qemu", "ct": "lxc", "lxc": "lxc"}
 SHORT_FORMS = frozenset(
     "type node name config disk disks efidisk tpm iso cloudinit clone_of template running snapshots pending net tags "
     "memory memory_used dirty_rate write_rate working_set shutdown boot_time bootable "
-    "guest_agent failing reading addresses cpu_load ha replicate "
+    "guest_agent failing reading mounted addresses cpu_load ha replicate "
     "lock".split()
 )
 

@@ -20,6 +20,7 @@ class Traits:
     :ivar guest_agent: it has one. :ivar failing: commands with any of these texts fail in it.
     :ivar bootable: there is a system on its disks. :ivar reading: the drives whose disc it keeps reading.
     :ivar addresses: the IP addresses that it has given itself, and that only its agent tells.
+    :ivar mounted: the drives whose ISO it has mounted, which locks their trays.
     """
 
     memory_used: int | None = None
@@ -33,6 +34,7 @@ class Traits:
     bootable: bool = True
     reading: list[str] = field(default_factory=list)
     addresses: list[str] = field(default_factory=list)
+    mounted: list[str] = field(default_factory=list)
 
 
 DEFAULT = Traits()
