@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from pve_lab.pve.cluster import Cluster
     from pve_lab.pve.node import Running
     from pve_lab.pve.pmxcfs import VmEntry
+    from pve_lab.pve.traits import Traits
 
 _PRESSURE = ("cpu", "io", "memory")
 
@@ -50,14 +51,14 @@ def vm_status(cluster: Cluster, entry: VmEntry, full: bool = False) -> dict[str,
         if process is not None:
             row["running-machine"] = process.machine
             row["running-qemu"] = process.qemu
-            row["blockstat"] = _block_statistics(config.current, cluster.trait(entry.vmid).reading, uptime)
+            row["blockstat"] = _block_statistics(config.current, cluster.trait(entry.vmid), uptime)
         if process is not None and nets:
             share = {"netin": row["netin"] // len(nets), "netout": row["netout"] // len(nets)}
             row["nics"] = {f"tap{entry.vmid}i{key.removeprefix('net')}": share for key in nets}
     return row
 
 
-def _block_statistics(config: dict[str, str], reading: list[str], uptime: int) -> dict[str, dict[str, int]]:
+def _block_statistics(config: dict[str, str], traits: Traits, uptime: int) -> dict[str, dict[str, int]]:
     """What QEMU has counted for each drive. A system looks at a disc once, when it boots."""
     found = {}
     for key, value in config.items():
@@ -65,8 +66,9 @@ def _block_statistics(config: dict[str, str], reading: list[str], uptime: int) -
             continue
         if value.startswith("none"):
             found[key] = {"rd_bytes": 0, "wr_bytes": 0}
-        elif "media=cdrom" in value and key not in reading:
-            found[key] = {"rd_bytes": 278_740, "wr_bytes": 0, "idle_time_ns": uptime * 10**9}
+        elif "media=cdrom" in value and key not in traits.reading:
+            read = 8_398_898 if key in traits.mounted else 278_740
+            found[key] = {"rd_bytes": read, "wr_bytes": 0, "idle_time_ns": uptime * 10**9}
         else:
             found[key] = {"rd_bytes": 2**28 + uptime * 4096, "wr_bytes": 0, "idle_time_ns": 10**8}
     return found

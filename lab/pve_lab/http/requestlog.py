@@ -43,7 +43,7 @@ class RequestLog:
         self.writes = 0
 
     def begin(self, now: float, node: str, method: str, path: str, params: Mapping[str, Any]) -> Entry:
-        write = method != "GET" and path != "/access/ticket"
+        write = method != "GET" and path != "/access/ticket" and not path.endswith("/monitor")
         masked = {name: "***" if name in _SECRET else value for name, value in params.items()}
         entry = Entry(self._next, now, node, method, path, masked, None, write)
         self._next += 1
