@@ -28,8 +28,9 @@ notes:
     users' tasks; for guests under HA C(Sys.Audit) on C(/). With O(target_storage) also C(VM.Config.Disk) on the guest
     and C(Datastore.AllocateSpace) on the target storages. With O(sync_first) C(VM.Replicate) on the guest. With
     C(Datastore.Audit) on the storages of local disks, an error can also say whether a disk was left behind. For a
-    O(proof) inside a VM C(VM.GuestAgent.Unrestricted), and for O(trim) C(VM.GuestAgent.FileSystemMgmt). To take a
-    disc out, C(VM.Config.CDROM). To move a VM with a restart, C(VM.PowerMgmt), and under HA C(Sys.Console) on C(/)."
+    O(proof) inside a VM C(VM.GuestAgent.Unrestricted), and for O(trim) C(VM.GuestAgent.FileSystemMgmt). To eject
+    an ISO, C(VM.Config.CDROM), and C(Sys.Audit) on the VM to see whether it has locked the tray. To move a VM with a
+    restart, C(VM.PowerMgmt), and under HA C(Sys.Console) on C(/)."
   - Only with C(Sys.Modify) on C(/nodes/{node}) can it cancel a migration of the HA manager that hangs.
   - The checks before a move are those of M(pve.mobility.preflight) with the default thresholds. Checks that need data
     the user may not read are skipped. The finding C(not-judged) lists the missing privileges.

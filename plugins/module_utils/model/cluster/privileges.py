@@ -90,6 +90,10 @@ _SIGHT = (
 """The privileges to read all that a plan for moves depends on. With fewer, the plan would fit only on paper."""
 _SNAPSHOT = tuple(replace(need, lack=Lack.UNKNOWN) for need in _SIGHT)
 _TRIM = _optional_need("VM.GuestAgent.FileSystemMgmt", GUEST, "the VM is moved, but not trimmed")
+_EJECT = (
+    Need("VM.Config.CDROM", GUEST),
+    _optional_need("Sys.Audit", GUEST, "only a shell shows whether the VM has locked the tray"),
+)
 
 USES: tuple[Use, ...] = (
     Use("cluster_info", needs=_SNAPSHOT),
@@ -123,7 +127,7 @@ USES: tuple[Use, ...] = (
         Need("VM.Config.Disk", GUEST),
         Need("Datastore.AllocateSpace", STORAGE),
     )),
-    Use("migrate", "eject", "``eject`` takes a disc out", needs=(Need("VM.Config.CDROM", GUEST),)),
+    Use("migrate", "eject", "``eject`` ejects an ISO", needs=_EJECT),
     Use("migrate", "restart", "a VM moves with ``mode: restart``", needs=(Need("VM.PowerMgmt", GUEST),)),
     Use("migrate", "restart_ha", "such a VM is managed by HA", needs=(Need("Sys.Console", "/"),)),
     Use("migrate", "sync", "an existing replica is updated first (``sync_first``)", needs=(REPLICATE,)),
@@ -222,7 +226,7 @@ USES: tuple[Use, ...] = (
     Use("drain", "proof", "``proof`` runs inside a VM, also in an upgrade", needs=(
         Need("VM.GuestAgent.Unrestricted", GUEST),
     )),
-    Use("drain", "eject", "``pinned: auto`` takes a disc out", needs=(Need("VM.Config.CDROM", GUEST),)),
+    Use("drain", "eject", "``pinned: auto`` ejects an ISO", needs=_EJECT),
     Use("drain", "trim", "with ``trim``, also in an upgrade", needs=(_TRIM,)),
     Use("drain", "servers", "VMs with the guest agent are shut down, also in an upgrade", needs=(
         _optional_need("VM.GuestAgent.Audit", GUEST, "one that serves a storage is only known by name and cloud-init"),
