@@ -41,15 +41,23 @@ class Direct:
         self.clock = SimpleNamespace(monotonic=lambda: lab.now)
 
     def get(self, path: str, params: dict[str, Any] | None = None, fresh: float = 0.0) -> Any:
+        return self._request("GET", path, params)
+
+    def post(self, path: str, params: dict[str, Any] | None = None) -> Any:
+        """QEMU's monitor is only asked by POST."""
+        assert path.endswith("/monitor")
+        return self._request("POST", path, params)
+
+    def _request(self, method: str, path: str, params: dict[str, Any] | None) -> Any:
         self.sent += 1
         plain = {name: int(value) if isinstance(value, bool) else value for name, value in (params or {}).items()}
         try:
-            answer = self.lab.request("GET", path, plain, node=self.node)
+            answer = self.lab.request(method, path, plain, node=self.node)
         except Cut as cut:
             raise NodeUnreachable(f"{self.host}: {cut}", node=None) from None
         if answer.status >= 400:
             body = answer.body or {}
-            raise error_from_answer(answer.status, answer.reason, body.get("errors"), "GET", path, self.host)
+            raise error_from_answer(answer.status, answer.reason, body.get("errors"), method, path, self.host)
         return response_data(answer.body)
 
 

@@ -59,7 +59,7 @@ class Writing(LabSession):
 
     def _ask(self, method: str, path: str, params: Mapping[str, Any]) -> Any:
         answer = super()._ask(method, path, params)
-        if method != "GET":
+        if method != "GET" and not path.endswith("/monitor"):
             self.writes.append(f"{method} {path}")
         return answer
 

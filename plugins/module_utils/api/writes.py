@@ -25,7 +25,7 @@ class Writes:
     off: dict[str, tuple[int, ...]] = field(default_factory=dict)
 
     def note(self, path: str, params: Mapping[str, Any]) -> None:
-        """Mark that a write was made, unless it only pings a guest or keeps the record of work."""
+        """Mark that a write was made, unless it only pings a guest, asks its monitor, or keeps the record of work."""
         is_record = path == "/pools" and str(params.get("poolid")).partition("/")[0] == PARENT_POOL
-        if not is_record and not path.endswith("/agent/ping"):
+        if not is_record and not path.endswith(("/agent/ping", "/monitor")):
             self.made = True

@@ -101,7 +101,7 @@ def collect_snapshot(session: Session, wanted: SnapshotParts, seen: Resources | 
     if wanted.parts - FREE:
         with Reader(session) as reader:
             nodes = tuple(node for node in seen.nodes if wanted.nodes is None or node.name in wanted.nodes)
-            fields |= _read_fields(reader, wanted, nodes, chosen)
+            fields |= _read_fields(session, reader, wanted, nodes, chosen)
             fields["nodes"] = with_cordons(seen.nodes, fields["cordons"])
             if "ceph" in wanted.parts:
                 fields["ceph"] = read_ceph_part(reader, [node.name for node in seen.nodes], fields["node_facts"])
@@ -125,7 +125,7 @@ def collect_snapshot(session: Session, wanted: SnapshotParts, seen: Resources | 
 
 
 def _read_fields(
-    reader: Reader, wanted: SnapshotParts, asked: tuple[Node, ...], guests: tuple[Guest, ...]
+    session: Session, reader: Reader, wanted: SnapshotParts, asked: tuple[Node, ...], guests: tuple[Guest, ...]
 ) -> dict[str, Any]:
     """Read the cluster, its nodes and its guests in stages, and return the fields of the snapshot."""
     parts = wanted.parts
@@ -181,6 +181,7 @@ def _read_fields(
     if "history" in parts:
         later += history.steps()
     reader.each(later)
+    discs.ask_shells(session)
     nodes.storages = {node: health.completed(layouts.completed(rows)) for node, rows in nodes.storages.items()}
     _note_silent_nodes(reader, parts, asked, by_node)
     fields = cluster.fields(guests, nodes.jobs)

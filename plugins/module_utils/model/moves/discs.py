@@ -7,10 +7,12 @@ Proxmox VE opens the tray by force, so the guest cannot object.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 from typing import Any
 
+from ..guests.boot import FIRMWARE_READS
 from ..guests.guest_config import GuestConfig
 from ..records.guest_changes import IMAGE
 from ..state import ClusterState
@@ -22,6 +24,8 @@ QUIET_S = 60
 """Seconds for which a VM must have left a disc alone."""
 _SYSTEM_BYTES = 32 * 2**20
 """Bytes that a VM reads at least when it boots from a disc. To look at one takes far less."""
+_DRIVE_NAME = re.compile(r"(?:^drive-|Attached to: +)((?:ide|sata|scsi)\d+)\b")
+_TRAY = re.compile(r"Removable device: +(locked|not locked)")
 
 
 def inserted_images(config: GuestConfig) -> list[Disk]:
@@ -52,37 +56,54 @@ def why_disc_stays(config: GuestConfig, drive: str) -> str:
     if drive in config.boot_order and not _boot_disks_before(config, drive):
         return f"the VM may be running from it, because it boots from {drive} first"
     if drive in config.discs_in_use:
-        return "the VM is reading it, has booted from it, or does not tell"
+        return "the VM has locked the tray, is reading the ISO, or may be running from it"
     if any(disk.key == drive for disk in config.pending_disks):
         return f"{drive} has a pending change"
     return ""
 
 
-def drives_in_use(config: GuestConfig, status: Mapping[str, Any]) -> tuple[str, ...]:
-    """Return the drives whose disc a VM reads or has booted from, and those of which that is unknown.
+def parse_tray_locks(info_block: str) -> dict[str, bool]:
+    """Return by drive whether the guest has locked its tray, from the answer of QEMU's monitor to ``info block``."""
+    locks = {}
+    for device in re.split(r"\n(?=\S)", info_block):
+        name, tray = _DRIVE_NAME.search(device), _TRAY.search(device)
+        if name and tray:
+            locks[name[1]] = tray[1] == "locked"
+    return locks
+
+
+def drives_in_use(config: GuestConfig, status: Mapping[str, Any], locks: Mapping[str, bool]) -> tuple[str, ...]:
+    """Return the drives whose ISO a VM has locked, is reading, or may be running from.
 
     :param status: the answer of ``status/current``.
+    :param locks: whether the tray of each drive is locked. A drive is missing if that is unknown.
     """
     if status.get("status") != "running":
         return ()
     counters = status.get("blockstat") or {}
-    return tuple(disc.key for disc in inserted_images(config) if _is_in_use(config, disc.key, counters))
+    drives = (disc.key for disc in inserted_images(config))
+    return tuple(drive for drive in drives if _is_in_use(config, drive, counters, locks.get(drive)))
 
 
-def _is_in_use(config: GuestConfig, drive: str, counters: Mapping[str, Mapping[str, Any]]) -> bool:
-    if drive not in counters:
+def _is_in_use(
+    config: GuestConfig, drive: str, counters: Mapping[str, Mapping[str, Any]], is_locked: bool | None
+) -> bool:
+    if is_locked or drive not in counters:
         return True
 
     def bytes_read(key: str) -> int:
         return int(counters.get(key, {}).get("rd_bytes", 0))
 
-    if not bytes_read(drive):
-        return False
-    if int(counters[drive].get("idle_time_ns", 0)) < QUIET_S * 10**9:
+    from_iso = bytes_read(drive)
+    if from_iso and int(counters[drive].get("idle_time_ns", 0)) < QUIET_S * 10**9:
         return True
-    # The firmware passes over a disk without a system, as during an installation.
     from_disks = sum(map(bytes_read, _boot_disks_before(config, drive)))
-    return drive in config.boot_order and bytes_read(drive) > max(from_disks, _SYSTEM_BYTES)
+    is_bootable = drive in config.boot_order
+    if is_locked is None:
+        # Reads from a disk may be data. A live migration resets the counters, and then no drive shows a boot.
+        return from_iso >= FIRMWARE_READS or (is_bootable and from_disks < FIRMWARE_READS)
+    # Not every system locks its tray. The firmware passes over a disk without a system, as during an installation.
+    return is_bootable and from_iso > max(from_disks, _SYSTEM_BYTES)
 
 
 def _boot_disks_before(config: GuestConfig, drive: str) -> list[str]:
