@@ -30,6 +30,13 @@ _DRAINS = {
     "abandoned": ("Drain of {} given up", "The drain of {} was not given up", "The drain of {} was given up"),
 }
 """By state of ``drain``: the title, and the answer after a failure and after a success."""
+_PUT_BACK = {
+    "inserted": "put back",
+    "ejected": "to be put back when the VM returns home",
+    "replaced": "not put back, because the drive was changed",
+    "unknown": "unknown whether it was put back",
+}
+"""By state of an ejected ISO."""
 
 
 Facts = Mapping[str, Any]
@@ -151,7 +158,7 @@ def write_drain(path: str, result: Mapping[str, Any]) -> None:
     if state in ("returned", "abandoned"):
         # They are on other nodes.
         facts["left"] = [{**row, "node": ""} for row in facts["left"]]
-    report = of_nodes(title, [node | facts])
+    report = of_nodes(title, [node | facts], isos=result.get("isos") or ())
     for number, text in enumerate(answers):
         report["answer"] = report["answer"].replace(f"{number} of 1 node done", text)
     write(path, report, cluster=result["cluster"])
@@ -163,10 +170,13 @@ def drained(result: Mapping[str, Any]) -> dict[str, Any]:
     return {"times": {"drain": result.get("duration_s") or 0.0}, **lists}
 
 
-def of_nodes(title: str, nodes: Iterable[Mapping[str, Any]], left: Iterable[Mapping[str, Any]] = ()) -> dict[str, Any]:
+def of_nodes(
+    title: str, nodes: Iterable[Facts], left: Iterable[Facts] = (), isos: Iterable[Facts] = ()
+) -> dict[str, Any]:
     """:param nodes: that were worked on: ``name``, ``state`` done | failed | open, ``why``, ``before`` and ``after``
     versions, ``rebooted``, ``times`` in seconds by what was done, ``moves``, ``left``, ``stopped``, ``home``.
     :param left: nodes that were not touched: ``node`` and ``why``.
+    :param isos: that were ejected, as ``drain`` returns them.
     """
     rows = [_node(dict(node)) for node in nodes]
     worked = [row for row in rows if row["title"] == row["name"]]
@@ -178,6 +188,7 @@ def of_nodes(title: str, nodes: Iterable[Mapping[str, Any]], left: Iterable[Mapp
         "nodes": rows,
         "left": [dict(item) for item in left],
         "guests": _guests(moves),
+        "isos": [{**item, "outcome": _PUT_BACK[item["state"]]} for item in isos],
         "shut_down": list(dict.fromkeys(label_of(item) for row in rows for item in row["stopped"])),
         "restarted": list(dict.fromkeys(label_of(move) for move in moved if move.get("mode") == "restart")),
         "outages": [{"guest": label, "seconds": round(seconds)} for label, seconds in _outages(rows, moved).items()],
@@ -310,6 +321,8 @@ def lines(report: Mapping[str, Any], *, guests: bool = True) -> list[str]:
                 f"  {row['name']} keeps your version of {format_short_list(row['kept_files'])}; the package has a new"
                 " one"
             )
+    for item in report["isos"]:
+        found.append(f"  Ejected: {label_of(item)}: {item['volid']} ({item['drive']}), {item['outcome']}")
     for title, rows in _rest(report) if guests else ():
         found += [f"  {title}: {label_of(row)} on {row['node']}: {row['why']}" for row in rows[:20]]
     return found

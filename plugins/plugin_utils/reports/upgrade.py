@@ -43,7 +43,7 @@ def of_journal(journal: Mapping[str, Any]) -> dict[str, Any]:
     target = max({row["after"] for row in nodes} - {""}, key=version_sort_key, default=plan["goal"])
     title = f"Rolling upgrade of {format_count(len(nodes), 'node')}" if nodes else "Rolling upgrade"
     title += versions(before, target)
-    report = of_nodes(title, rows, left_by(plan))
+    report = of_nodes(title, rows, left_by(plan), journal.get("isos", ()))
     outstanding = list(journal.get("outstanding", ()))
     headline = figures(report)
     if journal["stopped"]:

@@ -4,13 +4,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterator
+from collections.abc import Container, Iterable, Iterator, Mapping
 from dataclasses import replace
+from typing import Any
 
 from ...api import read
 from ...api.errors import ApiError, Locked, MobilityError, PermissionDenied, TransientError
 from ...api.session import Session
-from ...common.ignoring import log_ignored
+from ...common.ignoring import ignoring, log_ignored
 from ...common.quantity import join_with_and
 from ...model.cluster.resources import Guest, Resources
 from ...model.guests.guest_config import GuestConfig
@@ -79,6 +80,43 @@ def describe_changes(session: Session, record: WorkRecord, seen: Resources | Non
         if different:
             found[guest.vmid] = f"{guest.label} is on {guest.node}, and {different}."
     return found
+
+
+def read_isos(
+    session: Session, changes: Iterable[GuestChanges], moves: Iterable[Mapping[str, Any]] = ()
+) -> list[dict[str, Any]]:
+    """Return a row for each ISO that was ejected, with what its drive holds now. No request without ISOs.
+
+    :param moves: rows of a result, for the ISOs that the record no longer has.
+    """
+    ejected = {item.vmid: dict(item.discs) for item in changes if item.discs}
+    for move in moves:
+        if move.get("ejected") and move["state"] in ("moved", "maintenance"):
+            ejected.setdefault(move["vmid"], {}).update(move["ejected"])
+    seen = Resources((), ())
+    if ejected:
+        with ignoring(ApiError):
+            seen = read_resources(session)
+    return [row for vmid in sorted(ejected) for row in _iso_rows(session, vmid, seen.guest(vmid), ejected[vmid])]
+
+
+def _iso_rows(session: Session, vmid: int, guest: Guest | None, discs: Mapping[str, str]) -> Iterator[dict[str, Any]]:
+    config = None
+    if guest is not None:
+        with ignoring(ApiError):
+            config = read.config(session, guest)
+    for drive, volid in discs.items():
+        state = _iso_state(config, drive, volid)
+        yield {"vmid": vmid, "name": guest.name if guest else "", "drive": drive, "volid": volid, "state": state}
+
+
+def _iso_state(config: GuestConfig | None, drive: str, volid: str) -> str:
+    if config is None:
+        return "unknown"
+    if discs_still_out(config, {drive: volid}):
+        return "ejected"
+    disk = config.disk(drive)
+    return "inserted" if disk is not None and disk.volid == volid else "replaced"
 
 
 def _changed_guests(record: WorkRecord, seen: Resources) -> Iterator[tuple[GuestChanges, Guest]]:

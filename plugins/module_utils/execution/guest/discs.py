@@ -18,17 +18,18 @@ from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import GuestConfig, parse_guest_config
 from ...model.moves.discs import EMPTY, why_disc_stays
 from ...model.storage.disk import DiskKind
+from ...work.report import Report
 from ..snapshot.discs import read_drives_in_use
 
 
-def take_out(session: Session, guest: Guest, discs: Mapping[str, str]) -> None:
-    """Empty the drives that hold these discs, after asking the VM whether it uses them.
+def take_out(session: Session, guest: Guest, discs: Mapping[str, str]) -> dict[str, str]:
+    """Eject those of the ISOs that are in their drives, after asking the VM whether it uses them, and return them.
 
     :raises Locked: a disc is in use. It may not be in a while.
     :raises MobilityError: a disc is still in its drive.
     """
     if not discs:
-        return
+        return {}
     values, config = _read_config(session, guest)
     inserted = [disk.key for disk in config.disks if discs.get(disk.key) == disk.volid]
     config = replace(config, discs_in_use=read_drives_in_use(session, guest, config))
@@ -36,6 +37,17 @@ def take_out(session: Session, guest: Guest, discs: Mapping[str, str]) -> None:
         if why := why_disc_stays(config, drive):
             raise Locked(f"{discs[drive]} stays in {drive} of {guest.label}: {why}. Run this again when it is done.")
     _change_discs(session, guest, values, dict.fromkeys(inserted, EMPTY))
+    return {drive: discs[drive] for drive in inserted}
+
+
+def report_ejected(report: Report, guest: Guest, discs: Mapping[str, str], *, is_recorded: bool) -> None:
+    """Print which ISOs were ejected, and when they are put back.
+
+    :param is_recorded: whether a record of work has them. Nothing else puts them back.
+    """
+    if discs:
+        later = "to be put back when it returns home" if is_recorded else "not put back after the migration"
+        report.say(f"  {guest.label}  ejected {describe_discs(discs)}, {later}")
 
 
 def put_back(session: Session, guest: Guest, discs: Mapping[str, str]) -> dict[str, str]:
