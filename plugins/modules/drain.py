@@ -233,6 +233,16 @@ moves:
   sample:
     [{vmid: 104, name: billing-db, state: moved, source: pve1, target: pve3, planned: pve3, planned_start_s: 0.0,
     planned_s: 540.0, attempts: 1, msg: ""}]
+isos:
+  description:
+    - Each ISO that the drain has ejected.
+    - C(state) is V(ejected) until the VM returns, then V(inserted). It is V(replaced) if somebody has changed the
+      drive, and V(unknown) if that cannot be read.
+  returned: after guests were moved
+  type: list
+  elements: dict
+  version_added: 1.5.0
+  sample: [{vmid: 100, name: accounts, drive: ide2, volid: "local:iso/virtio-win.iso", state: ejected}]
 guests:
   description: What happens to each guest. C(action) is V(live), V(restart), V(offline), V(shutdown) or V(stay).
   returned: success

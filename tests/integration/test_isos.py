@@ -8,9 +8,12 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import MobilityError
 from ansible_collections.pve.mobility.plugins.module_utils.model.moves.discs import parse_tray_locks
+from ansible_collections.pve.mobility.plugins.module_utils.work.report import Report
+from ansible_collections.pve.mobility.plugins.plugin_utils.reports.maintenance import write_drain
 from tests.integration import by_token
 from tests.integration.by_token import succeeds, task
 from tests.integration.drain_case import drain, session
+from tests.integration.test_upgrade_ways import upgrade
 from tests.integration.ways_case import DISC, WITH_DISC, hardware, start
 
 AUTO = {"node": "pve1", "pinned": "auto"}
@@ -90,6 +93,44 @@ def test_asking_the_monitor_is_no_change():
     for check in (True, False):
         refused = task(lab, "migrate", guest=101, target="pve2", eject=True, check=check)
         assert (refused["failure"]["kind"], refused["changed"]) == ("blocked", False)
+
+
+@pytest.fixture(name="said")
+def printed_lines(monkeypatch):
+    lines = []
+    monkeypatch.setattr(Report, "say", lambda _self, text, _colour=None: lines.append(text))
+    return lines
+
+
+def states(result):
+    return {(row["vmid"], row["volid"]): row["state"] for row in result["isos"]}
+
+
+def test_a_drain_and_its_return_name_the_iso_also_of_a_partner(said, tmp_path):
+    rules = {"pair": {"type": "resource-affinity", "resources": "vm:101,vm:102", "affinity": "positive"}}
+    lab = start({101: VM | {"ha": True}, 102: VM | {"ha": True}, 103: {"disk": "nas:1G"}}, ha={"rules": rules})
+    for options, state in ((AUTO, "ejected"), ({"node": "pve1", "state": "returned"}, "inserted")):
+        said.clear()
+        result = succeeds(lab, "drain", **options)
+        assert states(result) == {(101, DISC): state, (102, DISC): state}
+        assert sorted(line.split()[0] for line in said if DISC in line) == ["101", "102"]
+        for suffix in ("md", "html", "json"):
+            path = tmp_path / f"{state}.{suffix}"
+            write_drain(str(path), {**options, **result, "cluster": {"name": "lab", "version": "9.1"}})
+            assert DISC in path.read_text()
+
+
+@pytest.mark.parametrize("guests", [[101], [101, 102]])
+def test_migrate_names_the_iso(said, guests):
+    succeeds(start({101: VM, 102: {"disk": "nas:1G"}}), "migrate", guest=guests, target="pve2", eject=True)
+    assert [line.split()[0] for line in said if DISC in line] == ["101"]
+
+
+@pytest.mark.parametrize(("homing", "state"), [("end", "inserted"), ("never", "ejected")])
+def test_an_upgrade_names_the_iso(homing, state):
+    done = upgrade(start({101: VM}), homing=homing, last=["pve1"])
+    assert states(done.report) == {(101, DISC): state}
+    assert f"ejected {DISC}" in done.text
 
 
 def test_the_answers_of_old_and_new_qemu_are_understood():

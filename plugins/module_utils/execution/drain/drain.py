@@ -31,7 +31,7 @@ from ..executor.journal import Journal, UnsavedJournal
 from ..executor.other_runs import OtherRuns
 from ..executor.state import RunState
 from ..executor.view import ClusterView
-from ..guest.changes import undo_changes
+from ..guest.changes import read_isos, undo_changes
 from ..guest.closing import take_closing_look
 from ..guest.down_note import note_failed_guests
 from ..guest.paused import Repairs, resume_left_paused
@@ -319,6 +319,7 @@ class DrainRun:
         step = DrainStep(work, self.request, state, view=self.view, other_runs=self.other_runs, report=self.report)
         repairs, thin_space = Repairs(), ThinSpace()
         flags: list[RecordFlag] = []
+        changes = work.record.changes
         error = None
         try:
             before = self.view.cached_state()
@@ -334,6 +335,8 @@ class DrainRun:
         result = repairs.added_to(drain_result(verdict, state, self.session.clock.monotonic() - self.started))
         result = thin_space.added_to(result)
         result["resumed"] = self.interrupted
+        changes += work.record.changes
+        result["isos"] = [] if work.borrowed else read_isos(self.session, changes, result["moves"])
         result["warnings"] = [
             *work.warnings,
             *warnings,

@@ -28,7 +28,7 @@ from ..executor.arrivals import Arrivals
 from ..executor.ha_rules import enable_rules, rules_to_reenable, still_disabled_warnings
 from ..executor.journal import Journal
 from ..executor.view import ClusterView
-from ..guest.changes import describe_changes, undo_changes
+from ..guest.changes import describe_changes, read_isos, undo_changes
 from ..guest.paused import resume_left_paused
 from ..guest.stopped import guest_row, read_status, start_left_off, start_stopped
 from ..locate import find_node, read_resources
@@ -94,6 +94,7 @@ def bring_back(
             )
         request.safeguards.require(work.record.safeguards, work.record.title)
         recorded = bool(work.warnings) or not work.record.settled
+        changes = work.record.changes
         result = _return_to_service(work, request, report, check, "partly returned") | {"moves": [], "left": []}
         if not recorded:
             return result | {"warnings": [_nothing_recorded_warning(work)]}
@@ -106,6 +107,7 @@ def bring_back(
         if not check:
             result["warnings"] += still_disabled_warnings(session, work.record)
             result["warnings"] += describe_changes(session, work.record).values()
+            result["isos"] = read_isos(session, changes)
         return result
 
 

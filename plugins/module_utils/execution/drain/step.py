@@ -22,7 +22,7 @@ from ..executor.moves import PATIENCE, StepMoves
 from ..executor.other_runs import OtherRuns
 from ..executor.state import RunState
 from ..executor.view import ClusterView
-from ..guest.discs import take_out
+from ..guest.discs import report_ejected, take_out
 from ..locate import LIST_LAG_S
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
 from .record import DrainRecord
@@ -114,7 +114,8 @@ class DrainStep:
         for entry in self.state.entries.values():
             if entry.stage == MAINTENANCE and entry.move.discs and entry.move.id not in self._ejected:
                 self.lease.check()
-                take_out(self.session, entry.guest, entry.move.discs)
+                ejected = take_out(self.session, entry.guest, entry.move.discs)
+                report_ejected(self.report, entry.guest, ejected, is_recorded=True)
                 self._ejected.add(entry.move.id)
 
     def _leaves_shutdowns_to_caller(self) -> bool:

@@ -28,7 +28,7 @@ from ...work.engine import WaitNotice, WorkGroup
 from ...work.owner import NotOwner
 from ...work.record import Lease
 from ...work.report import Report, Row
-from ..guest.discs import take_out
+from ..guest.discs import report_ejected, take_out
 from ..guest.paused import resume_left_paused
 from ..move import outcome
 from ..move.admission import MustWait
@@ -481,7 +481,8 @@ class StepMoves:
             try:
                 for partner in self.state.entries.values():
                     if partner.stage == ALONG and partner.move.along == moving.vmid:
-                        take_out(self.session, partner.guest, partner.move.discs)
+                        ejected = take_out(self.session, partner.guest, partner.move.discs)
+                        report_ejected(self.report, partner.guest, ejected, is_recorded=self.lease is not None)
                 start_move(self.session, self.request, moving, decision.known)
             except NotOwner:
                 raise
@@ -491,6 +492,7 @@ class StepMoves:
                 if self.exact:
                     outcome.add_guest_location(decision, error)
                 return self._handle_failure(entry, error, (moving.target,))
+            report_ejected(self.report, moving.guest, moving.discs, is_recorded=self.lease is not None)
             self.queue.asked(entry, moving, self.session.clock.monotonic())
         self._notices.pop(entry.move.id, None)
         entry.started = True

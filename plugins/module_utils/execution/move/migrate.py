@@ -25,6 +25,7 @@ from ...work.claims import Claims
 from ...work.engine import poll_until_over
 from ...work.report import SILENT, Report
 from ..guest.closing import add_closing_look_to_error, run_with_closing_look
+from ..guest.discs import report_ejected
 from ..guest.paused import finish_without_move, noting_running_vms
 from ..locate import find_guest, read_resources
 from ..node.cordon import require_in_service
@@ -209,6 +210,7 @@ def _start_and_follow(
             if isinstance(error, Locked) and not decide_move(session, request).start:
                 raise _Overtaken(error) from None
             raise outcome.add_guest_location(decision, error) from None
+        report_ejected(report, moving.guest, moving.discs, is_recorded=False)
     result = outcome.initial_result(decision)
     report.findings(result["findings"])
     if not wait:

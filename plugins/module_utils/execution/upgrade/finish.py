@@ -16,7 +16,7 @@ from ...planning.upgrade.progress import NodeStep, UpgradeProgress
 from ...work.owner import NotOwner
 from ...work.record import Lease
 from ..executor.ha_rules import still_disabled_warnings
-from ..guest.changes import describe_changes, undo_changes
+from ..guest.changes import describe_changes, read_isos, undo_changes
 from ..guest.stopped import start_left_off
 from . import batches, canary, drain_hooks, guests, homes, lock_pool, moves, service, versions
 from .baseline import require_healthy_as_before
@@ -131,6 +131,8 @@ def close(task: UpgradeTask, began: int) -> dict[str, Any]:
     journal["failed"] = place_of_failure(run) if journal["stopped"] else ""
     journal["canary"] = canary.suggest_test_moves(run) if journal["paused"] else []
     journal["owed"] = drain_hooks.describe_pending_hooks(task, progress)
+    made = [move for row in journal["nodes"].values() for move in (*row.get("moves", ()), *row.get("home", ()))]
+    journal["isos"] = read_isos(run.session, run.lease.record.changes, made)
     journal["differences"] = versions.describe_version_differences(progress)
     write_journal(run.task.journal_path, journal)
     if progress.complete:

@@ -102,6 +102,7 @@ class DrainMove:
             "mode": move.mode.value,
             "ha": move.ha,
             "replica": move.replica,
+            "ejected": dict(move.discs),
             "planned_start_s": move.start,
             "planned_s": move.seconds,
         }
