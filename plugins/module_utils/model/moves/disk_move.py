@@ -25,6 +25,8 @@ SMALL = {DiskKind.CLOUDINIT: 4 * MIB, DiskKind.EFIDISK: 4 * MIB, DiskKind.TPMSTA
 
 Some storages round up to 4 MiB.
 """
+MOST_COMPRESSION = 5
+"""The highest ratio of compression that is expected of a disk. The API does not report it."""
 _NOT_LAYOUT = frozenset(
     """
     storage type digest content nodes disable shared bwlimit format prune-backups max-protected-backups maxfiles
@@ -314,4 +316,20 @@ class DiskMove:
             return SpaceNeed.filled_by_mirror(size)
         if self._mirrored_to_thin_pool and self._source_shows_holes == "maybe":
             return SpaceNeed.between(used or 0, size, size)
-        return SpaceNeed.between(0, size, size) if used is None else SpaceNeed.between(used, used, size)
+        return SpaceNeed.between(used or 0, self._most_data(used), size)
+
+    def _most_data(self, used: int | None) -> int:
+        """Return the most bytes that a copy with holes takes.
+
+        :param used: what the volume takes on its source; None if that is unknown.
+        """
+        source = self.source
+        if source is None:
+            return self.size if used is None else used
+        if used is not None:
+            # ZFS and Btrfs may have compressed the data, which LVM-thin does not.
+            may_grow = source.type in (ZFS, "btrfs") and self.target.can.filled_by_mirror
+            return min(self.size, used * MOST_COMPRESSION) if may_grow else used
+        if source.can.filled_by_mirror and source.active and source.total:
+            return min(self.size, source.total - source.avail)
+        return self.size

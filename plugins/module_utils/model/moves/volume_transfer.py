@@ -113,8 +113,18 @@ class Route:
             least = min(copy.used or 0, size) if stays_qcow2 else size
             return SpaceNeed.between(least, size, size)
         if copy.used is None:
-            return SpaceNeed.between(0, size, size)
+            return SpaceNeed.between(0, self._most_data(volume), size)
         return SpaceNeed.between(min(copy.used, size), max(copy.used, size) if volume.snapshots else copy.used, size)
+
+    def _most_data(self, volume: VolumeTransfer) -> int:
+        """Return the most bytes that a volume can hold. LVM-thin only reports what its whole pool holds."""
+        source = volume.storage
+        if source is None or not source.can.filled_by_mirror:
+            return volume.full_copy
+        pool = self.state.storage_on(source.id, self.source)
+        if pool is None or not pool.active or not pool.total:
+            return volume.full_copy
+        return min(volume.full_copy, pool.used)
 
     def full_size(self, volume: VolumeTransfer) -> int:
         """Return what plans set aside for a volume: its size, and more on a raidz."""
