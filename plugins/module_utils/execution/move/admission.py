@@ -116,9 +116,9 @@ def wait_if_space_is_unsure(
 def _moves_causing_finding(finding: str, others: MovesInFlight, nodes: Collection[str]) -> list[MoveInFlight]:
     """Return the moves of others whose end may clear a blocking finding."""
     concerning = others.concerning(nodes)
-    if finding in (MEMORY.id, space.SPACE.id):
+    if finding in (MEMORY.id, space.SPACE.id, space.SPACE_UNSURE.id):
         return concerning
-    if finding == disks.SPACE.id:
+    if finding in (disks.SPACE.id, disks.SPACE_UNSURE.id):
         # The storage may be shared.
         return [move for move in others.moves if move.of_disks or move in concerning]
     if finding == STRICT.id:
