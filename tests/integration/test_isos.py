@@ -22,7 +22,7 @@ MIB = 2**20
 
 
 def ids(result):
-    return {item["id"] for item in result.get("findings") or result.get("failure", {}).get("findings", ())}
+    return {item["id"] for item in result["findings"]}
 
 
 def with_counters(lab, from_iso, from_disk):

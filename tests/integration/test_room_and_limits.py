@@ -45,7 +45,7 @@ def test_the_used_size_decides(storage: dict[str, Any], used: str, expected: dic
 
 
 def test_what_the_api_cannot_measure_stays_unsure() -> None:
-    assert findings(thin(LVM_THIN, "2G")) == {"space-unsure": "warn"}
+    assert findings(thin(LVM_THIN, "30G")) == {"space-unsure": "block"}
     assert findings(thin(SPARSE, "2G", snapshots=["old"])) == {"space-unsure": "warn"}
 
 

@@ -168,7 +168,11 @@ def test_a_plan_prefers_the_pool_whose_metadata_has_room():
     ("name", "options", "guest"),
     [
         ("migrate", TO_PVE2 | {"accept": ["space"]}, vm()),
-        ("migrate", TO_PVE2, vm(running=False, disk={"storage": "thin", "size": "8G", "used": "7G"})),
+        (
+            "migrate",
+            TO_PVE2 | {"accept": ["space-unsure"]},
+            vm(running=False, disk={"storage": "thin", "size": "8G", "used": "7G"}),
+        ),
         (
             "move_disk",
             TO_THIN | {"accept": ["disk-space"]},

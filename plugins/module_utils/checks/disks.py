@@ -471,13 +471,15 @@ def check_disk_space(moves: Sequence[DiskMove]) -> Iterator[Finding]:
     keys = ", ".join(move.disk.key for move in moves)
     what = f"{keys} of {guest.label}"
     kind = SPACE if shortage.certain else SPACE_UNSURE
-    yield kind.found(
+    found = kind.found(
         f"storage {place.id} has {format_size(place.avail)} free, {shortage.words(what)}",
         node=guest.node,
         storage=place.id,
         needed=shortage.needed,
         free=place.avail,
     )
+    needs_proof = place.can.filled_by_mirror and not shortage.certain
+    yield thin_pools.refusing_unproven_copy(found) if needs_proof else found
 
 
 def check_target_pool(moves: Sequence[DiskMove]) -> Iterator[Finding]:

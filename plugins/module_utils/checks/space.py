@@ -19,6 +19,7 @@ from ..model.zfs.zfs_space import MOST_PER_BYTE, Shortage, SpaceNeed, snapshot_s
 from . import receiving_pool
 from .finding import Finding, Kind, Severity
 from .receiving_pool import ReceivingPool, judge_pool, usable_bytes
+from .thin_pools import refusing_unproven_copy
 
 SPACE = Kind(
     "space", Severity.BLOCK, "free space on the target, map the storage to another one, or choose another target"
@@ -86,22 +87,21 @@ def _check_shortages(move: MoveFacts, pool: ReceivingPool, need: StorageNeed, to
         return
     alone, with_others = need.space.shortage(free), together.shortage(free)
     if alone and (alone.certain or not (with_others and with_others.certain)):
-        yield _shortage_finding(move, name, need, alone, free, "")
+        yield _shortage_finding(move, pool, need, alone, "")
     elif with_others:
         others = f" and {format_count(len(move.arriving), 'more guest')} moving there"
-        yield _shortage_finding(move, name, need, with_others, free, others)
+        yield _shortage_finding(move, pool, need, with_others, others)
 
 
-def _shortage_finding(
-    move: MoveFacts, name: str, need: StorageNeed, short: Shortage, free: int, others: str
-) -> Finding:
+def _shortage_finding(move: MoveFacts, pool: ReceivingPool, need: StorageNeed, short: Shortage, others: str) -> Finding:
     """Return the finding for a target storage that is too small.
 
     :param others: words about other guests that count too; empty if there are none.
     """
     what = f"{', '.join(need.keys)} of {move.guest.label}{others}"
+    name, free = pool.storage, pool.avail
     kind = SPACE if short.certain else SPACE_UNSURE
-    return kind.found(
+    found = kind.found(
         f"storage {name} on {move.target.name} has {format_size(free)} free, {short.words(what)}",
         node=move.target.name,
         storage=name,
@@ -109,6 +109,9 @@ def _shortage_finding(
         free=free,
         keys=need.keys,
     )
+    # A restart is what we offer and choose if a live migration is refused, so it must not be the riskier way.
+    needs_proof = pool.thin_pool is not None or move.restarts_vm
+    return refusing_unproven_copy(found) if needs_proof and not short.certain else found
 
 
 def _space_needed_by_others(move: MoveFacts, name: str, left: int) -> SpaceNeed:

@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Iterator
+from dataclasses import replace
 
 from ..model.storage.storages import ThinMetadata
 from .finding import Finding, Kind, Severity
@@ -37,6 +38,17 @@ def judge_metadata(storage: str, node: str, pool: str, metadata: ThinMetadata, g
         metadata_used=metadata.used,
         metadata_size=metadata.size,
     )
+
+
+def refusing_unproven_copy(shortage: Finding) -> Finding:
+    """Return a warning that a copy may not fit as a finding that blocks, unless it is accepted."""
+    blocking = replace(
+        shortage,
+        severity=Severity.BLOCK,
+        message=f"{shortage.message}, and a full pool halts its other VMs",
+        remedy="free space on the target, or choose another one",
+    )
+    return blocking.unsure("the disks may hold less data")
 
 
 def check_thin_pools(scope: Scope) -> Iterator[Finding]:
