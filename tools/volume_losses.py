@@ -4,6 +4,10 @@
 
 ``tests/lint/test_volume_losses.py`` fails for a place with such a sign that has no row, and for a gate that does not
 lead to a verdict of ``model/verdicts/unused.py``. docs/proxmox-ve.md §3.4 says what Proxmox VE deletes on each request.
+
+ZFS destroys the snapshots of other tools with a dataset. They are counted for migrations, disk moves, old disks,
+removed replicas and the sources of moves to another cluster. Drills and imports only delete what they have created, and
+a repair only the replicas that ``discard`` names.
 """
 
 from __future__ import annotations

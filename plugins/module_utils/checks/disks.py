@@ -17,7 +17,7 @@ from ..model.storage.disk import DiskKind, is_foreign, owner_of, volume_name
 from ..model.storage.storage_types import ZFS
 from ..model.storage.storages import DISK_CONTENT, accepted_disk_content
 from ..model.zfs.zfs_space import SpaceNeed
-from . import disk_size, formats, receiving_pool, thin_pools
+from . import disk_size, formats, receiving_pool, sources, thin_pools, zfs
 from .devices import TPM_ADDRESS_SINCE
 from .finding import Finding, Kind, Severity
 
@@ -31,6 +31,8 @@ HEADROOM = receiving_pool.HEADROOM
 UNHEALTHY = receiving_pool.UNHEALTHY
 METADATA = thin_pools.METADATA
 THIN_LOST = formats.THIN_LOST
+FOREIGN_SNAPSHOTS_LOST = zfs.SNAPSHOTS_LOST
+FOREIGN_SNAPSHOTS_UNKNOWN = zfs.SNAPSHOTS_UNKNOWN
 NO_SIZE = Kind("disk-no-size", Severity.BLOCK)
 KEY_NOT_LOADED = Kind("key-not-loaded", Severity.BLOCK)
 SNAPSHOTS_DELETE = Kind(
@@ -84,6 +86,7 @@ def check_each_disk(moves: Sequence[DiskMove]) -> Iterator[Finding]:
         check_disk_snapshots,
         check_disk_replication,
         check_disk_clones,
+        check_foreign_snapshots,
         check_disk_encryption,
         check_volume_has_size,
         check_disk_stays_thin,
@@ -388,6 +391,11 @@ def check_disk_snapshots(move: DiskMove) -> Iterator[Finding]:
         storage=move.disk.storage,
         snapshots=list(move.snapshots),
     )
+
+
+def check_foreign_snapshots(move: DiskMove) -> Iterator[Finding]:
+    """Report for a plan what the gate of volumes would say of the snapshots of other tools."""
+    return sources.check_source_snapshots(move.guest, move.disk, move.foreign_snapshots)
 
 
 def check_disk_replication(move: DiskMove) -> Iterator[Finding]:

@@ -4,14 +4,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from ..model.cluster.resources import Guest
 from ..model.storage.disk import Disk
 from ..model.verdicts.unused import VolumeUse, VolumeVerdict
 from .finding import Finding, Kind, Severity
+from .zfs import check_deleted_dataset
 
 IN_USE = Kind("disk-in-use", Severity.BLOCK, "keep the source (delete: false), or let the other user give it up first")
+
+
+def check_source_snapshots(guest: Guest, disk: Disk, names: Sequence[str] | None) -> Iterator[Finding]:
+    """Report a source that is to be deleted with snapshots of other tools, which no disk move copies.
+
+    :param names: those snapshots; None if they are unknown.
+    """
+    return check_deleted_dataset(guest, disk.volid, names, "move the disk with move_disk and keep its source")
 
 
 def check_source_users(guest: Guest, disk: Disk, verdict: VolumeVerdict) -> Iterator[Finding]:

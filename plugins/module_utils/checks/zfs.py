@@ -2,17 +2,19 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """ZFS: snapshots and holds that Proxmox VE did not create, other snapshot tools, unhealthy pools.
 
-These checks need the results of ``zfs_info`` (docs/proxmox-ve.md §6.7, §13).
+These checks need the shell of a node, or the results of ``zfs_info`` (docs/proxmox-ve.md §6.7, §13).
 """
 
 from __future__ import annotations
 
 import shlex
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 
 from ..common.grouped import group_by_key
-from ..common.quantity import format_count, format_short_list, format_size
+from ..common.quantity import format_count, format_short_list, format_size, join_with_and
 from ..model.cluster.resources import Guest
+from ..model.moves.move import MoveFacts
+from ..model.verdicts.replica import dataset_of
 from ..model.zfs.zfs_facts import ForeignSnapshot, ZfsFacts
 from ..model.zfs.zfs_owner import Owner
 from .finding import Finding, Kind, Severity
@@ -35,6 +37,62 @@ TOOLS = Kind("zfs-tools", Severity.WARN, "exclude the datasets of replicated gue
 POOL = Kind("zfs-pool-health", Severity.WARN, "check zpool status, and replace failed devices first")
 FULL = Kind("zfs-pool-full", Severity.WARN, "free space, move guests away, or add disks to the pool")
 FULL_PER_CENT = 80
+SNAPSHOTS_LOST = Kind("zfs-snapshots-lost", Severity.BLOCK)
+SNAPSHOTS_UNKNOWN = Kind(
+    "zfs-snapshots-unknown", Severity.INFO, "add the node to the inventory, with SSH as root, to have that checked"
+)
+
+
+def describe_snapshots(names: Sequence[str]) -> str:
+    """Return words such as ``2 snapshots by sanoid (autosnap_…, autosnap_…)``."""
+    owners = {Owner.of(name) for name in names}
+    tools = sorted("an unknown tool" if owner is Owner.UNKNOWN else owner.value for owner in owners)
+    return f"{format_count(len(names), 'snapshot')} by {join_with_and(tools)} ({format_short_list(list(names), 2)})"
+
+
+def check_deleted_dataset(
+    guest: Guest, volid: str, names: Sequence[str] | None, alternative: str, if_unknown: Severity = Severity.WARN
+) -> Iterator[Finding]:
+    """Report the snapshots of other tools that Proxmox VE destroys with a volume.
+
+    :param names: those snapshots; None if they are unknown.
+    :param alternative: the way that keeps them.
+    """
+    storage = volid.partition(":")[0]
+    if names is None:
+        # The message names no guest, so that work on many guests prints it once.
+        yield SNAPSHOTS_UNKNOWN.found(
+            f"it is unknown whether other tools have ZFS snapshots of the disks that are deleted from {storage} on"
+            f" {guest.node}, which would be destroyed too",
+            severity=if_unknown,
+            guest=guest.vmid,
+            node=guest.node,
+            storage=storage,
+        )
+    elif names:
+        yield SNAPSHOTS_LOST.found(
+            f"{volid} of {guest.label} would be deleted on {guest.node}, and with it {describe_snapshots(names)}",
+            f"{alternative}, or accept {SNAPSHOTS_LOST.id}",
+            guest=guest.vmid,
+            node=guest.node,
+            storage=storage,
+            volid=volid,
+            number=len(names),
+            owners=sorted({Owner.of(name).value for name in names}),
+        )
+
+
+def check_snapshots_left_behind(move: MoveFacts) -> Iterator[Finding]:
+    """Report the snapshots of other tools that a live migration loses.
+
+    A mirror copies none, and its source is deleted. ``zfs send`` takes them along, and a replicated source stays.
+    """
+    for volume in move.volumes:
+        dataset = dataset_of(move.state, volume.disk.volid) if volume.copied and volume.mirrored(move.live) else ""
+        if dataset:
+            names = move.state.foreign_snapshots(move.guest, dataset)
+            alternative = "replicate the VM to the target first, migrate it while it is off"
+            yield from check_deleted_dataset(move.guest, volume.disk.volid, names, alternative, Severity.INFO)
 
 
 def check_zfs(scope: Scope) -> Iterator[Finding]:

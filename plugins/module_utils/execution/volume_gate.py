@@ -4,6 +4,7 @@
 
 Proxmox VE deletes a volume without asking who else uses it (docs/proxmox-ve.md §3). So the guests that could use it are
 read just before, and :class:`VolumeUsers` gives the verdict. ``tools/volume_losses.py`` lists what has to pass here.
+ZFS destroys the snapshots of other tools with a dataset, so the gate counts them too, where the node has a shell.
 
 Requests: one for each guest of the volume's node, or of the cluster if other nodes may see the storage.
 """
@@ -16,14 +17,18 @@ from dataclasses import replace
 from ..api import read
 from ..api.errors import Blocked
 from ..api.session import Session
+from ..checks.zfs import describe_snapshots
 from ..model.cluster.resources import Guest
 from ..model.guests.guest_config import GuestConfig
+from ..model.replication.jobs import ReplicationJob
 from ..model.state import ClusterState
-from ..model.storage.disk import DiskKind, owner_of
+from ..model.storage.disk import DiskKind, owner_of, volume_name
 from ..model.storage.storage_types import ZFS
 from ..model.storage.storages import SeenVolume
 from ..model.verdicts.unused import VolumeUse, VolumeUsers, VolumeVerdict, may_use_volumes_of_others
+from ..model.zfs.zfs_owner import Owner
 from .snapshot.collect import SnapshotParts, collect_snapshot
+from .zfs.foreign_snapshots import list_datasets, read_foreign_snapshots
 
 FRESH_S = 30.0
 """Seconds for which one reading serves further volumes."""
@@ -44,6 +49,59 @@ def judge_source(session: Session, guest: Guest, volid: str, fresh_s: float = FR
 
     found = _ask(session, _node_of_users(session, guest.node, [volid]), objections, fresh_s)
     return found[0] if found else VolumeVerdict(volume, VolumeUse.UNUSED)
+
+
+def snapshots_lost_with(session: Session, guest: Guest, volid: str) -> tuple[str, ...] | None:
+    """Return the snapshots of other tools that are destroyed with a volume of a guest; None if they are unknown."""
+    for storage in read.storages(session):
+        if storage.id == volid.partition(":")[0] and storage.type == ZFS:
+            return read_foreign_snapshots(session, guest, f"{storage.where}/{volume_name(volid)}")
+    return ()
+
+
+def require_replica_snapshots_unneeded(session: Session, guest: Guest, job: ReplicationJob) -> list[str]:
+    """Refuse to delete a replica that alone keeps snapshots of other tools, and return warnings otherwise.
+
+    A job that works destroys such snapshots in each run, so its removal costs nothing that would last.
+
+    :raises Blocked: the replica of a disabled or failing job has such snapshots.
+    """
+    names = _snapshots_only_on_replica(session, guest, job.target)
+    replica = f"replica of {guest.label} on {job.target}"
+    is_overwritten = not job.disabled and not job.fail_count
+    if names is None and not is_overwritten:
+        doubt = f"It is unknown whether other tools have ZFS snapshots of the {replica}, which are destroyed with it"
+        return [f"{doubt}. Add the nodes to the inventory, with SSH as root, to have that checked."]
+    if not names:
+        return []
+    loss = f"Deleting the {replica} destroys {describe_snapshots(names)} that {guest.node} does not have"
+    if is_overwritten:
+        return [f"{loss}, as the next run of job {job.id} would."]
+    raise Blocked(
+        f"{loss}. Remove job {job.id} with cleanup=keep, or destroy these snapshots first.",
+        guest=guest.vmid,
+        node=job.target,
+    )
+
+
+def _snapshots_only_on_replica(session: Session, guest: Guest, node: str) -> list[str] | None:
+    """Return the snapshots of other tools that a replica has and its original lacks; None if that is unknown."""
+    if session.host_of is None:
+        return None
+    found: list[str] = []
+    storages = (item for item in read.storages(session) if item.type == ZFS and item.on(node))
+    for root in sorted({str(item.where) for item in storages}):
+        datasets = list_datasets(session, node, root)
+        if datasets is None:
+            return None
+        replicas = (dataset for dataset in datasets.values() if dataset.owner == guest.vmid)
+        foreign = [item for dataset in replicas for item in dataset.snapshots if Owner.of(item.name).foreign]
+        originals = list_datasets(session, guest.node, root) if foreign else {}
+        if originals is None:
+            return None
+        kept = {item.guid for dataset in originals.values() for item in dataset.snapshots}
+        found += [item.name for item in foreign if item.guid not in kept]
+    return found
 
 
 def judge_unused_disks(session: Session, guest: Guest, volids: Iterable[str]) -> dict[str, VolumeVerdict]:

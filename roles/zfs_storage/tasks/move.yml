@@ -54,6 +54,7 @@
     storage: "{{ item.storage }}"
     delete: "{{ item.delete }}"
     allow_stop: "{{ item.stop }}"
+    accept: "{{ zfs_storage_accept | intersect(['zfs-snapshots-lost']) }}"
     timeout: "0"
   loop: "{{ zfs_storage_elsewhere.by_guest }}"
   loop_control:

@@ -4,6 +4,10 @@
 
 import json
 
+from ansible_collections.pve.mobility.plugins.module_utils.execution.node.host import Output, ScriptHost
+from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.discs import _monitor_command
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.discs import parse_tray_locks
 from tests.integration.recovery_case import alive, datasets, vm
 from tests.integration.test_recover_datasets import CONTAINER, sh
 
@@ -78,6 +82,14 @@ def test_a_new_storage_id_reaches_the_snapshots_and_a_copy_is_checked_for_encryp
     cluster.play("move_disk", "--check", guest=101, disk="all", storage="nas")
     cluster.play("apply", zfs_storage_standard={"vmdata": {"pool": "tank"}}, allow="moves,stops,removals")
     assert lab.cluster.fs.read("nodes/pve1/qemu-server/100.conf").count("scsi0: vmdata:vm-100-disk-0") == 2
+
+
+def test_the_shell_shows_a_locked_tray(start):
+    lab = alive({100: vm(iso="local:iso/data.iso", mounted=["ide2"], replicate=[])}, nodes=["pve1"])
+    root = start(lab).roots["pve1"]
+    host = ScriptHost("pve1", lambda script: Output(0, root.sh(script)))
+    (output,) = host.run(_monitor_command(Guest(100, "qemu", "pve1")))
+    assert parse_tray_locks(json.loads(output.text)) == {"ide2": True}
 
 
 def test_a_repair_sets_one_volume_aside_and_deletes_another(start):

@@ -113,6 +113,8 @@ CASES: dict[str, tuple[str, DiskMove, DiskMove]] = {
         move("scsi0: tank:vm-104-disk-0,size=32G", FULL, volume=STORED),
     ),
     "snapshots": ("disk-snapshots", move(delete=True, snapshots=("before",)), move(snapshots=("before",))),
+    "snapshots of other tools": ("zfs-snapshots-lost", move(delete=True, foreign_snapshots=("a",)), move(delete=True)),
+    "no shell": ("zfs-snapshots-unknown", move(delete=True, foreign_snapshots=None), move(delete=True)),
     "another owner": ("disk-foreign", move("scsi1: tank:vm-9999-pvc-5e6f,size=1G", delete=True), move(delete=True)),
     "in use twice": ("disk-aliased", move(delete=True, aliases=("scsi1",)), move(aliases=("scsi1",))),
     "snapshots stay": ("disk-snapshots-stay", move(snapshots=("before",)), move()),

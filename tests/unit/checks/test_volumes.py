@@ -71,4 +71,4 @@ def test_the_owner_is_read_as_the_storage_plugins_do(volid: str, owner: int | No
 
 
 def test_an_image_named_cloudinit_is_an_ordinary_one() -> None:
-    assert ids(move(VM, OWN | {"ide2": "local:iso/cloudinit.iso,media=cdrom"})) == {"local-media"}
+    assert ids(move(VM, OWN | {"ide2": "local:iso/cloudinit.iso,media=cdrom"})) - ids(move(VM, OWN)) == {"local-media"}

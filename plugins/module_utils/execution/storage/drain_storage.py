@@ -19,6 +19,7 @@ from ...checks.judge import disk_kinds
 from ...checks.node_dependencies import stops_controller_finding
 from ...checks.protection import OFFSITE_LOST
 from ...checks.receiving_pool import HEADROOM, UNHEALTHY
+from ...checks.zfs import SNAPSHOTS_LOST, SNAPSHOTS_UNKNOWN
 from ...common.codec import serialize
 from ...common.quantity import format_count
 from ...inputs.guests import select_guests
@@ -37,8 +38,9 @@ from ..locate import read_resources
 from ..move.admission import MustWait
 from ..move.in_flight import InFlightReader
 from ..rights import read_rights, require_privileges
+from ..zfs.foreign_snapshots import ForeignSnapshots
 from . import new_id, outcome
-from .facts import read_balancing, with_encryption, with_machine, with_qemu_server
+from .facts import read_balancing, with_encryption, with_foreign_snapshots, with_machine, with_qemu_server
 from .in_progress import find_guests_left_stopped
 from .inventory import StorageReading, read_storage
 from .move_disk import finished_values, read_guest_start
@@ -51,7 +53,7 @@ FRESH = 30.0
 """Maximum age in seconds of lists of all guests, or of all volumes of a storage."""
 LONG = 90.0
 """Maximum pause in seconds between polls of a long copy."""
-_WARNINGS = (OFFSITE_LOST.id, UNHEALTHY.id, HEADROOM.id)
+_WARNINGS = (OFFSITE_LOST.id, UNHEALTHY.id, HEADROOM.id, SNAPSHOTS_LOST.id, SNAPSHOTS_UNKNOWN.id)
 """The IDs of the findings that the result repeats as warnings."""
 
 
@@ -175,12 +177,13 @@ def _read_and_plan(session: Session, request: StorageDrainRequest) -> tuple[Stor
     )
     reading = read_storage(session, request.storage)
     balancing = cache(partial(read_balancing, session))
+    snapshots = ForeignSnapshots(session)
 
     def add_live_facts(move: DiskMove) -> DiskMove:
         if move.guest.managed and (move.restarts or move.renamed):
             move = replace(move, balancing=balancing())
         move = with_qemu_server(session, with_machine(session, move))
-        return with_encryption(session, move)
+        return with_foreign_snapshots(snapshots, with_encryption(session, move))
 
     plan = plan_storage_drain(reading.state, reading.inventory, request.options, add_live_facts)
     require_privileges(

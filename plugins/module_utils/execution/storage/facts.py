@@ -12,7 +12,8 @@ from ...api import read
 from ...api.errors import ApiError, NotFound, PermissionDenied, Unsupported
 from ...api.session import Session
 from ...checks.devices import TPM_ADDRESS_SINCE
-from ...common.ignoring import log_ignored
+from ...common.ignoring import ignoring, log_ignored
+from ...common.propstring import parse_int
 from ...common.spelling import suggest_name
 from ...model.cluster.node_facts import package_fields
 from ...model.cluster.options import ClusterOptions, parse_cluster_options
@@ -22,12 +23,13 @@ from ...model.moves.disk_move import DiskMove, StoragePlace, StoredVolume, parse
 from ...model.records.offsite import noted_offsite_jobs
 from ...model.replication.jobs import ReplicationJob
 from ...model.software.release import Version, parse_version
-from ...model.storage.disk import Disk, DiskKind
+from ...model.storage.disk import Disk, DiskKind, volume_name
 from ...model.storage.storage_types import ZFS
 from ...model.storage.storages import DISKS, may_be_same_volume, parse_storage
 from ...work.record import Records
 from ..snapshot.layouts import with_layouts
 from ..zfs.encryption import is_encrypted, locked_by
+from ..zfs.foreign_snapshots import ForeignSnapshots
 from .inventory import StorageReading
 from .orphans import snapshot_configs, volids
 from .request import DiskRequest
@@ -111,7 +113,20 @@ def read_disk_moves(
         )
         for disk in disks
     ]
+    if target.can.filled_by_mirror and sum(move.size for move in moves) > target.avail:
+        moves = [_with_used_bytes(session, move) for move in moves]
     return [with_encryption(session, with_qemu_server(session, move)) for move in moves]
+
+
+def _with_used_bytes(session: Session, move: DiskMove) -> DiskMove:
+    """Return the move with what its volume takes on ZFS, which the list of volumes leaves out."""
+    volume, source = move.volume, move.source
+    if volume is None or volume.used is not None or source is None or source.type != ZFS:
+        return move
+    with ignoring(ApiError):
+        row = session.get(f"/nodes/{move.guest.node}/storage/{source.id}/content/{volume.volid}") or {}
+        return replace(move, volume=replace(volume, used=parse_int(row, "used") or None))
+    return move
 
 
 def storage_places_for(
@@ -176,6 +191,14 @@ def with_encryption(session: Session, move: DiskMove) -> DiskMove:
     if move.encrypted and target is not None:
         return replace(move, target_encrypted=is_encrypted(session, node, target, None))
     return move
+
+
+def with_foreign_snapshots(look_up: ForeignSnapshots, move: DiskMove) -> DiskMove:
+    """Return the move with the snapshots of other tools that would be destroyed with its source."""
+    if move.renamed or not move.delete or move.source is None or move.source.pool is None:
+        return move
+    dataset = f"{move.source.pool}/{volume_name(move.disk.volid)}"
+    return replace(move, foreign_snapshots=look_up(move.guest, dataset))
 
 
 def _find_target_storage(guest: Guest, request: DiskRequest, known: Mapping[str, StoragePlace]) -> StoragePlace:

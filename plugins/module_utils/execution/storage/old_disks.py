@@ -9,8 +9,9 @@ from collections.abc import Iterable
 from ...api.errors import ApiError
 from ...api.session import Session
 from ...checks.finding import Finding
-from ...checks.sources import check_source_users
-from ...common.ignoring import log_ignored
+from ...checks.sources import check_source_snapshots, check_source_users
+from ...checks.zfs import describe_snapshots
+from ...common.ignoring import ignoring, log_ignored
 from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import GuestConfig
 from ...model.storage.disk import DiskKind
@@ -25,13 +26,14 @@ def require_sources_unneeded(session: Session, work: DiskWork, steps: Iterable[D
     """Refuse moves that would delete a source which something else needs, also if the checks are skipped.
 
     :return: the findings that do not stop the moves.
-    :raises Blocked: a source is needed, or may be, and that was not accepted.
+    :raises Blocked: a source is needed, may be, or has snapshots of other tools, and that was not accepted.
     """
     guest, request = work.guest, work.request
     deleted = [step.disk for step in steps if request.delete and step.task is None and not step.renamed]
     findings: list[Finding] = []
     for disk in deleted:
         findings += check_source_users(guest, disk, volume_gate.judge_source(session, guest, disk.volid))
+        findings += check_source_snapshots(guest, disk, volume_gate.snapshots_lost_with(session, guest, disk.volid))
     refuse_blocking(f"Disks of {guest.label} cannot move to {request.storage}", findings, request.accept, "enforce")
     return findings
 
@@ -59,9 +61,21 @@ def old_disk_rows(
     rows = []
     for disk in old:
         reason = _reason_to_keep(config, disk.volid, verdicts.get(disk.key))
+        snapshots = () if reason else _read_snapshots(session, guest, disk.volid)
+        if snapshots:
+            reason = f"that would destroy {describe_snapshots(snapshots)}"
         command = "" if reason else f"{tool} set {guest.vmid} --delete {disk.key}"
         rows.append({"key": disk.key, "volid": disk.volid, "command": command, "reason": reason})
+        if snapshots is None:
+            rows[-1]["caution"] = "it is unknown whether that destroys ZFS snapshots of other tools"
     return rows
+
+
+def _read_snapshots(session: Session, guest: Guest, volid: str) -> tuple[str, ...] | None:
+    """Return the snapshots of other tools; None if they are unknown. The disks have moved, so nothing may fail."""
+    with ignoring(ApiError):
+        return volume_gate.snapshots_lost_with(session, guest, volid)
+    return None
 
 
 def _may_be_earlier_source(request: DiskRequest, storage: str | None) -> bool:

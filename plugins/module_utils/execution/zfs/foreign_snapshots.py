@@ -1,0 +1,77 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The snapshots that other tools have taken of the volumes of guests. Only the shell of a node shows them."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from ...api.errors import MobilityError
+from ...api.session import Session
+from ...common.ignoring import log_ignored
+from ...model.cluster.resources import Guest
+from ...model.records.offsite import noted_offsite_jobs
+from ...model.zfs.datasets import Dataset, NodeDatasets, list_datasets_command, parse_datasets
+from ...model.zfs.zfs_owner import Owner
+from ...work.record import Records
+from .encryption import is_encrypted
+
+
+class ForeignSnapshots:
+    """Looks up the snapshots of many volumes. Each storage of a node is listed once, when it is first needed."""
+
+    def __init__(self, session: Session) -> None:
+        self._session = session
+        self._listed: dict[tuple[str, str], NodeDatasets | None] = {}
+
+    def __call__(self, guest: Guest, dataset: str) -> tuple[str, ...] | None:
+        """Return the names of the snapshots that other tools have taken of a guest's dataset; None if unknown."""
+        place = guest.node, dataset.rpartition("/")[0]
+        if place not in self._listed:
+            self._listed[place] = list_datasets(self._session, *place)
+        return _foreign_names(self._session, guest, dataset, self._listed[place])
+
+
+def read_foreign_snapshots(session: Session, guest: Guest, dataset: str) -> tuple[str, ...] | None:
+    """Return the names of the snapshots that other tools have of a guest's dataset now; None if unknown."""
+    return _foreign_names(session, guest, dataset, list_datasets(session, guest.node, dataset))
+
+
+def list_datasets(session: Session, node: str, root: str) -> NodeDatasets | None:
+    """Return a dataset and its children with their snapshots; None if the node's shell cannot be asked."""
+    # That answer is kept, so a login that fails costs its timeout only once.
+    if session.host_of is None or is_encrypted(session, node, root.partition("/")[0], None) is None:
+        return None
+    try:
+        (output,) = session.host_of(session, node).run(list_datasets_command(root))
+    except MobilityError as error:
+        log_ignored(error)
+        return None
+    if output.rc:
+        return {} if "does not exist" in output.text else None
+    return parse_datasets(output.text)
+
+
+def _foreign_names(session: Session, guest: Guest, name: str, listed: NodeDatasets | None) -> tuple[str, ...] | None:
+    if listed is None:
+        return None
+    names = [item.name for item in listed.get(name, Dataset(name)).snapshots if Owner.of(item.name).foreign]
+    try:
+        own = _own_snapshots(session, guest, names)
+    except MobilityError as error:
+        # Counting too many refuses a step, and counting too few loses data.
+        log_ignored(error)
+        own = set()
+    return tuple(item for item in names if item not in own)
+
+
+def _own_snapshots(session: Session, guest: Guest, names: Collection[str]) -> set[str]:
+    """Return those of the names that belong to the guest or to its offsite copies. Other checks judge these."""
+    owners = {Owner.of(name) for name in names}
+    own: set[str] = set()
+    if Owner.UNKNOWN in owners:
+        own.update(row["name"] for row in session.get(f"{guest.path}/snapshot", fresh=60.0) or ())
+    if Owner.PVE_ZSYNC in owners:
+        jobs = {place.job for place in noted_offsite_jobs(Records(session).all(60.0)) if place.vmid == guest.vmid}
+        own.update(name for name in names if name.removeprefix("rep_").rsplit("_", 2)[0] in jobs)
+    return own
