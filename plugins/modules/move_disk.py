@@ -155,7 +155,7 @@ old_disks:
   description:
     - The sources that this run has kept, and with O(delete) the unused disks that earlier moves may have kept.
       C(command) deletes one on the guest's node. It is empty if that would be refused or is not known to be safe, and
-      C(reason) then says why.
+      C(reason) then says why. C(caution) is there if the ZFS snapshots of the disk could not be read.
   returned: success
   type: list
   elements: dict

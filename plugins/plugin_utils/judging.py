@@ -17,6 +17,7 @@ from ..module_utils.execution.snapshot.collect import EVERYTHING
 from ..module_utils.execution.snapshot.networks import Care, with_network_evidence
 from ..module_utils.execution.snapshot.replicas import with_evidence_for_plans, with_replica_evidence
 from ..module_utils.execution.zfs.encryption import is_encrypted, locked_by
+from ..module_utils.execution.zfs.foreign_snapshots import ForeignSnapshots
 from ..module_utils.inputs.files import read_document
 from ..module_utils.inputs.host_facts import zfs_by_node
 from ..module_utils.inputs.nodes import respell_nodes
@@ -48,6 +49,7 @@ class JudgingAction(InventoryAction):
         if self._session is not None and may_connect:
             session = self._session
             state = replace(state, encrypted=partial(is_encrypted, session), locked_by=partial(locked_by, session))
+            state = replace(state, foreign_snapshots=ForeignSnapshots(session))
         if self._session is not None:
             state = with_replicas(self._session, state, options)
         if renamed := renamed_guests_in(options.get("placement"), state.guests):

@@ -43,6 +43,7 @@ from . import (
     storage_servers,
     tasks,
     volumes,
+    zfs,
 )
 from .finding import Finding
 
@@ -94,6 +95,7 @@ GUEST_CHANGES_NODE: Effect[MoveFacts] = Effect(
         storage.check_volumes_exist,
         volumes.check_volume_names,
         volumes.check_volume_users,
+        zfs.check_snapshots_left_behind,
         media.check_local_media,
         media.check_cloudinit_name,
         shared_flag.check_really_shared,

@@ -10,8 +10,11 @@ from ..common.quantity import format_short_list
 from ..model.storage.disk import owner_of
 from ..model.storage.storage_types import ZFS
 from ..model.storage.storages import SeenVolume
+from ..model.verdicts.replica import dataset_of
 from ..model.verdicts.strays import judge_disks
 from ..model.verdicts.unused import Listings, VolumeUse, VolumeUsers, VolumeVerdict
+from ..model.zfs.zfs_owner import Owner
+from . import zfs
 from .finding import Finding, Kind, Severity
 from .scope import Scope
 
@@ -81,8 +84,12 @@ def _leftover_finding(scope: Scope, verdict: VolumeVerdict) -> Finding:
     vmid = owner_of(volume.volid) or 0
     guest = scope.state.guest(vmid)
     whose = f"{guest.label} on {guest.node} does not use it" if guest else f"no guest {vmid} is known"
+    facts, dataset = scope.zfs.get(volume.node), dataset_of(scope.state, volume.volid)
+    names = [item.name for item in facts.snapshots if item.dataset == dataset] if facts else []
+    foreign = [name for name in names if Owner.of(name).foreign]
+    history = f", but it has {zfs.describe_snapshots(foreign)}" if foreign else ""
     return LEFTOVER.found(
-        f"{volume.volid} on {volume.node} is left over: {whose}, and no replication job writes to it",
+        f"{volume.volid} on {volume.node} is left over: {whose}, and no replication job writes to it{history}",
         f"make sure that nobody needs its data, then run on {volume.node}: {verdict.delete_command}",
         guest=guest.vmid if guest else None,
         node=volume.node,

@@ -90,6 +90,10 @@ def _lock_unknown(_node: str, _dataset: str) -> str:
     return ""
 
 
+def _snapshots_unknown(_guest: Guest, _dataset: str) -> None:
+    return None
+
+
 def _no_agent_addresses(_guest: Guest) -> frozenset[str]:
     return frozenset()
 
@@ -182,6 +186,8 @@ class ClusterState:
     :ivar encrypted: a function that tells whether ZFS encrypts a volume. It reads on demand, because each node costs a
         login by SSH. A saved snapshot does not have it.
     :ivar locked_by: a function that tells which key a dataset lacks. It reads like ``encrypted``.
+    :ivar foreign_snapshots: a function that returns the ZFS snapshots which other tools have of a guest's dataset, or
+        None if they are unknown. It reads like ``encrypted``.
     :ivar agent_addresses: a function that asks the agent of a VM for its IP addresses. It reads on demand too.
     :ivar replica_evidence: the datasets, volumes and logs by which :func:`replica.judge_replica` judges replicas. A
         saved snapshot does not have them.
@@ -229,6 +235,9 @@ class ClusterState:
     unknown: tuple[Unknown, ...] = ()
     encrypted: Encrypted = field(default=_encryption_unknown, compare=False, repr=False, metadata=UNSAVED)
     locked_by: LockedBy = field(default=_lock_unknown, compare=False, repr=False, metadata=UNSAVED)
+    foreign_snapshots: Callable[[Guest, str], tuple[str, ...] | None] = field(
+        default=_snapshots_unknown, compare=False, repr=False, metadata=UNSAVED
+    )
     agent_addresses: Callable[[Guest], frozenset[str]] = field(
         default=_no_agent_addresses, compare=False, repr=False, metadata=UNSAVED
     )

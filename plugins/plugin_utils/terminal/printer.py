@@ -19,6 +19,7 @@ from typing import Any
 from ansible.utils.display import Display
 
 from ...module_utils.api.clock import Clock
+from ...module_utils.checks.zfs import SNAPSHOTS_UNKNOWN
 from ...module_utils.common.grouped import group_by_key
 from ...module_utils.common.ignoring import log_ignored
 from ...module_utils.common.quantity import and_more, format_short_list, singular_or_plural
@@ -77,7 +78,9 @@ class Terminal(Report):
             self.say(text, colour)
 
     def findings(self, findings: Iterable[Mapping[str, Any]]) -> None:
-        new = [row for row in findings if row["severity"] != "info" and self._is_new(row["message"])]
+        # What may destroy data unseen is printed too, although it counts against no migration.
+        notable = (row for row in findings if row["severity"] != "info" or row["id"] == SNAPSHOTS_UNKNOWN.id)
+        new = [row for row in notable if self._is_new(row["message"])]
         for alike in group_by_key(((row["id"], row["remedy"]), row) for row in new).values():
             if len(alike) >= MANY:
                 # The result of the task has each of them.

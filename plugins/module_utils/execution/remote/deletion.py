@@ -7,9 +7,12 @@ from __future__ import annotations
 from ...api.task_list import (
     guest_history,
 )
+from ...checks.finding import Finding
+from ...checks.zfs import check_deleted_dataset
 from ...common.quantity import format_short_list
 from ...model.moves.remote import GuestCopy, Transfer
-from ..volume_gate import FRESH_IN_WAVE_S, reason_to_keep_guest
+from ...model.storage.disk import DiskKind
+from ..volume_gate import FRESH_IN_WAVE_S, reason_to_keep_guest, snapshots_lost_with
 from .attempt import Attempt, read_reception
 from .side import Side
 
@@ -38,6 +41,19 @@ def reason_to_keep_source(source: Side, target: Side, transfer: Transfer, attemp
             return f"it was used after the move (task {task.type})"
     needed = reason_to_keep_guest(source.session, old.guest, old.config, FRESH_IN_WAVE_S)
     return needed or why_target_may_be_replaced(target, old, new, attempt)
+
+
+def judge_source_snapshots(source: Side, old: GuestCopy, transfer: Transfer) -> list[Finding]:
+    """Return the findings about ZFS snapshots of other tools that only the source has. A live move copies none."""
+    guest = old.guest
+    if guest.type != "qemu" or transfer.status == "stopped":
+        return []
+    findings: list[Finding] = []
+    for disk in old.volumes:
+        if disk.kind in (DiskKind.DISK, DiskKind.EFIDISK):
+            names = snapshots_lost_with(source.session, guest, disk.volid)
+            findings += check_deleted_dataset(guest, disk.volid, names, "keep the source")
+    return findings
 
 
 def why_target_may_be_replaced(target: Side, old: GuestCopy, new: GuestCopy, attempt: Attempt) -> str:

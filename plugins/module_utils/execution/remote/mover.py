@@ -53,6 +53,7 @@ class RemoteMover(StepRunner):
             transfer=transfer,
             result=self.result,
             delete=delete,
+            accept=survey.request.accept,
             backup_jobs=survey.here.state.backup_jobs,
         )
         self.progress: Progress | None = None

@@ -16,6 +16,7 @@ from ...model.cluster.resources import Guest
 from ...model.guests.backup import BackupJob
 from ...model.moves.remote import GuestCopy, Transfer
 from ...model.storage.storages import accepted_disk_content
+from ...planning.placement.options import Options
 from ...work.owner import NotOwner
 from ...work.steps import ClusterSteps, Steps
 from ..guest.start import start_guest
@@ -43,6 +44,7 @@ class Settlement:
     result: TransferResult
     delete: bool
     backup_jobs: tuple[BackupJob, ...] = ()
+    accept: frozenset[str] = frozenset()
     attempt: Attempt | None = None
     old: GuestCopy | None = None
     new: GuestCopy | None = None
@@ -255,7 +257,12 @@ class Settlement:
                 f"The source is not deleted, because {why}. Only if you have checked that the target has all its data,"
                 f" run this as root on {old.guest.node} of {self.source.name}: {old.removal()} --purge 1"
             )
-        return not why
+            return False
+        findings = yield from self.source.ask(deletion.judge_source_snapshots, self.source, old, self.transfer)
+        blocking = Options(self.accept).blocking(findings)
+        self.result.problems += [f"The source is not deleted: {item.with_remedy}." for item in blocking]
+        self.result.notes += dict.fromkeys(f"Warning: {item.message}." for item in findings if item not in blocking)
+        return not blocking
 
     def _delete_source(self, old: GuestCopy) -> Steps:
         """Delete the source if it is unprotected and proven unneeded, and end its backup exclusions."""

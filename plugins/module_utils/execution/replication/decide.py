@@ -46,7 +46,7 @@ from .read import (
 )
 from .replicator import awaited_targets
 from .request import ReplicationRequest
-from .writes import refuse_enabling_held_jobs, require_target_unused
+from .writes import judge_deleted_replicas, refuse_enabling_held_jobs, require_target_unused
 
 
 def decide_jobs(session: Session, request: ReplicationRequest) -> GuestPlan:
@@ -97,7 +97,7 @@ def decide_jobs(session: Session, request: ReplicationRequest) -> GuestPlan:
         refuse_blocking(f"{todo.guest.label} cannot be replicated", stale, frozenset(), "enforce")
     for change in todo.changes:
         require_target_unused(session, change, todo.cleanup(change.job, request.cleanup))
-    return todo
+    return replace(todo, gaps=(*todo.gaps, *judge_deleted_replicas(session, todo, request.cleanup)))
 
 
 def awaited_jobs(todo: GuestPlan, request: ReplicationRequest) -> list[ReplicationJob]:

@@ -45,7 +45,7 @@ from .read import (
     with_copy_verdicts,
     with_gap_warnings,
 )
-from .writes import Raced, refuse_enabling_held_jobs, require_target_unused, write_job_change
+from .writes import Raced, judge_deleted_replicas, refuse_enabling_held_jobs, require_target_unused, write_job_change
 
 ROUNDS = 3
 """How often another user may change the same jobs at the same time."""
@@ -92,6 +92,7 @@ def run(session: Session, request: PolicyRequest, check: bool = False, report: R
             first = plan_jobs(session, request)
     unseen = _hidden_guest_warnings(rights, request, first.resources)
     _check_before_writing(session, first, repair=request.repair)
+    losses = [text for item in first.ready for text in judge_deleted_replicas(session, item)]
     refuse_enabling_held_jobs(session, (change for item in first.plans for change in item.changes))
     resources, rules, kind = read_ha(session) if request.ha != "ignore" else ([], [], "rule")
     repairs = PolicyRepairs(session, request, report)
@@ -127,7 +128,7 @@ def run(session: Session, request: PolicyRequest, check: bool = False, report: R
         error = MobilityError(f"{what}. First error: {failed[0]['msg']}", **result, requests=session.sent)
         error.kind = failed[0]["kind"]
         raise error
-    notes = [*unseen, *job_plan_warnings(first.plans), *_unmatched_rule_warnings(request, first)]
+    notes = [*unseen, *losses, *job_plan_warnings(first.plans), *_unmatched_rule_warnings(request, first)]
     return result | {"requests": session.sent, "warnings": notes, "diff": diff_of_jobs(first.ready)}
 
 

@@ -14,9 +14,9 @@ from ...common.ignoring import log_ignored
 from ...model.records.record import HELD
 from ...model.replication.jobs import ReplicationJob
 from ...model.verdicts.pending_undo import why_setting_is_held
-from ...planning.replication.replica_set import JobChange
+from ...planning.replication.replica_set import GuestPlan, JobChange
 from ...work.record import Records
-from ..volume_gate import FRESH_S, require_replica_unused
+from ..volume_gate import FRESH_S, require_replica_snapshots_unneeded, require_replica_unused
 
 JOBS = "/cluster/replication"
 TRIES = 5
@@ -70,6 +70,18 @@ def require_target_unused(session: Session, change: JobChange, cleanup: str, fre
     starts = after is not None and not after.disabled and (before is None or before.disabled)
     if deletes or starts:
         require_replica_unused(session, change.job.guest, change.job.target, fresh_s)
+
+
+def judge_deleted_replicas(session: Session, plan: GuestPlan, cleanup: str = "full") -> list[str]:
+    """Pass the gate with the snapshots of the replicas that a plan deletes, and return its warnings.
+
+    :raises Blocked: a replica alone keeps snapshots of other tools.
+    """
+    warnings = []
+    for change in plan.changes:
+        if change.after is None and plan.cleanup(change.job, cleanup) == "full" and plan.online(change.job.target):
+            warnings += require_replica_snapshots_unneeded(session, plan.guest, change.job)
+    return warnings
 
 
 def refuse_enabling_held_jobs(session: Session, changes: Iterable[JobChange]) -> None:

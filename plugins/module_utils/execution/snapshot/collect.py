@@ -32,6 +32,7 @@ from ...model.storage.storages import Storage
 from ..locate import read_resources
 from ..selector import Selector
 from ..zfs.encryption import is_encrypted, locked_by
+from ..zfs.foreign_snapshots import ForeignSnapshots
 from .agents import AgentAddresses
 from .ceph import read_ceph_part
 from .cluster import ClusterReading
@@ -112,6 +113,7 @@ def collect_snapshot(session: Session, wanted: SnapshotParts, seen: Resources | 
         parts=tuple(part for part in PARTS if part in wanted.parts),
         encrypted=partial(is_encrypted, session),
         locked_by=partial(locked_by, session),
+        foreign_snapshots=ForeignSnapshots(session),
         agent_addresses=AgentAddresses(session, seen.guests),
         all_guests=len(chosen) == len(seen.guests),
         unknown=tuple(unknown),

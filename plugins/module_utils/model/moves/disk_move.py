@@ -224,6 +224,8 @@ class DiskMove:
     :ivar target_locked_by: the encryption root of the target, if its key is not loaded.
     :ivar offsite_jobs: the names of the pve-zsync jobs that copy the guest, as the role ``offsite_copies`` has noted
         them.
+    :ivar foreign_snapshots: the ZFS snapshots of other tools that go with the source, if a plan has looked for them;
+        None if they are unknown.
     """
 
     guest: Guest
@@ -246,6 +248,7 @@ class DiskMove:
     target_encrypted: bool | None = False
     target_locked_by: str = ""
     offsite_jobs: tuple[str, ...] = ()
+    foreign_snapshots: tuple[str, ...] | None = ()
 
     @property
     def renamed(self) -> bool:
