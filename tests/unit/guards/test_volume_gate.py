@@ -117,7 +117,19 @@ def test_only_guests_that_the_token_cannot_see_do_not_block(use, severities):
 )
 def test_each_move_that_would_delete_its_source_passes_the_gate(options, step, refused, monkeypatch):
     monkeypatch.setattr(volume_gate, "judge_source", lambda *_given: VolumeVerdict(VOLUME, VolumeUse.IN_USE))
+    monkeypatch.setattr(volume_gate, "snapshots_lost_with", lambda *_given: ())
     work = DiskWork(GUEST, DiskRequest("100", "ceph", **{"delete": True} | options), [DiskStep(OWNER.disks[0], **step)])
+    assert is_refused(old_disks.require_sources_unneeded, Mock(), work, work.steps) == refused
+
+
+@pytest.mark.parametrize(
+    ("names", "accept", "refused"), [(("a",), (), True), (("a",), ("zfs-snapshots-lost",), False), (None, (), False)]
+)
+def test_a_source_with_snapshots_of_other_tools_needs_consent(names, accept, refused, monkeypatch):
+    monkeypatch.setattr(volume_gate, "judge_source", lambda *_given: VolumeVerdict(VOLUME, VolumeUse.UNUSED))
+    monkeypatch.setattr(volume_gate, "snapshots_lost_with", lambda *_given: names)
+    request = DiskRequest("100", "ceph", delete=True, accept=frozenset(accept))
+    work = DiskWork(GUEST, request, [DiskStep(OWNER.disks[0])])
     assert is_refused(old_disks.require_sources_unneeded, Mock(), work, work.steps) == refused
 
 

@@ -61,6 +61,7 @@ class Answers:
     """A session that knows its answers, notes what it is asked, and refuses to write."""
 
     typed_names = new_rows = ()
+    host_of = None
 
     def __init__(self, answers: dict[str, Any]) -> None:
         self.connection = Connection(("pve1:8006",), "root@pam")
@@ -244,7 +245,8 @@ def test_a_finding_blocks_unless_it_is_accepted() -> None:
     with pytest.raises(Blocked, match=r"belongs to VMID 9999.*\(disk-foreign\)"):
         decide(session, "scsi1", delete=True)
     assert work(decide(session, "scsi1", delete=True, accept=frozenset({"disk-foreign"})))
-    assert [item.id for item in decide(session, "scsi1", delete=True, preflight="warn").findings] == ["disk-foreign"]
+    findings = decide(session, "scsi1", delete=True, preflight="warn").findings
+    assert [item.id for item in findings] == ["disk-foreign", "zfs-snapshots-unknown"]
 
 
 def test_a_replicated_disk_moves_to_shared_storage_with_a_warning() -> None:
