@@ -28,7 +28,7 @@ from ..executor.arrivals import Arrivals
 from ..executor.ha_rules import enable_rules, rules_to_reenable, still_disabled_warnings
 from ..executor.journal import Journal
 from ..executor.view import ClusterView
-from ..guest.changes import describe_changes, undo_changes
+from ..guest.changes import describe_changes, read_isos, undo_changes
 from ..guest.paused import resume_left_paused
 from ..locate import find_node, read_resources
 from ..node.cordon import FRESH_S
@@ -104,6 +104,7 @@ def bring_back(
             )
         request.safeguards.require(work.record.safeguards, work.record.title)
         recorded = bool(work.warnings) or not work.record.settled
+        changes = work.record.changes
         result = _return_to_service(work, request, report, check, "partly returned") | {"moves": [], "left": []}
         if not recorded:
             if result["started"] or work.failed_starts:
@@ -119,6 +120,7 @@ def bring_back(
         if not check:
             result["warnings"] += still_disabled_warnings(session, work.record)
             result["warnings"] += describe_changes(session, work.record).values()
+            result["isos"] = read_isos(session, changes)
         return _require_all_started(work, result)
 
 

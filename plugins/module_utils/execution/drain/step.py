@@ -26,7 +26,7 @@ from ..executor.moves import PATIENCE, StepMoves
 from ..executor.other_runs import OtherRuns
 from ..executor.state import RunState
 from ..executor.view import ClusterView
-from ..guest.discs import take_out
+from ..guest.discs import report_ejected, take_out
 from ..locate import LIST_LAG_S
 from ..power.reading import POLL
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
@@ -122,7 +122,8 @@ class DrainStep:
         for entry in self.state.entries.values():
             if entry.stage == MAINTENANCE and entry.move.discs and entry.move.id not in self._ejected:
                 self.lease.check()
-                take_out(self.session, entry.guest, entry.move.discs)
+                ejected = take_out(self.session, entry.guest, entry.move.discs)
+                report_ejected(self.report, entry.guest, ejected, is_recorded=True)
                 self._ejected.add(entry.move.id)
 
     def _guests_to_shut_down_early(self) -> set[int]:
