@@ -82,7 +82,7 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
-schema: {description: Version of the format of this result., returned: success, type: int, sample: 5}
+schema: {description: Version of the format of this result., returned: success, type: int, sample: 6}
 parts: {description: The parts that were read., returned: success, type: list, elements: str, sample: [nodes, guests]}
 all_guests: {description: Whether O(guests) left no guest out., returned: success, type: bool, sample: true}
 unknown:
@@ -177,6 +177,8 @@ guest_configs:
       C(snippets) the files of C(cicustom), and C(ties) other settings that depend on the node. C(controller) is true
       if the module seems to run in this guest.
     - C(pending_disks) is what only pending changes refer to; for containers only if at most 200 guests are read.
+      C(pending_keys) are all keys with a pending change, and C(pending_removals) those that go away.
+      C(absent_files) are its hook script and snippets on shared storage that no longer exist.
       C(used) has the used bytes of local disks whose full size might not fit elsewhere. C(migrate_speed) is in MiB/s.
       C(listed_sizes) has the bytes that the storage reports for local disks whose size a target might round up.
   returned: when V(guest_configs) is in O(subset)

@@ -37,6 +37,7 @@ CAUSES: dict[str, str] = {
     "hookscript-local": r"hookscript error|script '\S+' does not exist",
     "mapping-taken": r"already in use by VMID|could not find a free device",
     "mapping-missing": r"missing mapped devices|device mapping not found",
+    "mapping-invalid": r"[Mm]apping invalid",
     "version-backwards": r"keeping the guest identity",
     "storage-not-on-target": r"is not available on node|is disabled",
     "volume-missing": r"unable to determine size for volume|volume '\S+' does not exist|owned by other guest",

@@ -40,6 +40,14 @@ DOORS = {
         ("upgrade_plan", {}),
         applying(pve_placement=[{"guests": [100], "nodes": ["pve2"]}]),
     ],
+    "GUEST_IS_SHUT_DOWN": [
+        ("migrate", {"guest": 100, "target": "pve2"}),
+        ("drain", {"node": "pve1", "pinned": "stop"}),
+        ("upgrade_plan", {"pinned": "auto"}),
+        ("move_disk", {"guest": 100, "disk": "rootfs", "storage": "fast", "allow_stop": True}),
+        ("drain_storage", {"storage": "tank", "targets": ["fast"], "allow_stop": True}),
+        applying(zfs_storage_standard={"tank": {"state": "absent", "move_to": "fast"}}),
+    ],
     "DISKS_CHANGE_STORAGE": [
         ("move_disk", {"guest": 100, "disk": "scsi0", "storage": "fast", "delete": True}),
         ("drain_storage", {"storage": "tank", "targets": ["fast"]}),
@@ -62,8 +70,12 @@ DOORS = {
         applying(pve_placement=[{"name": "pair", "guests": [100], "nodes": PAIR, "ha": True}]),
     ],
 }
-BETWEEN_CLUSTERS = ("GUEST_LEAVES_CLUSTER", "GUEST_ENTERS_CLUSTER", "RULE_IS_WRITTEN")
-HARMLESS = {"REPLICA_GOES": VM | {"replicate": ["pve2", "pve3"]}, "RULE_IS_WRITTEN": COPIED | {"ha": True}}
+BETWEEN_CLUSTERS = ("GUEST_LEAVES_CLUSTER", "GUEST_ENTERS_CLUSTER", "GUEST_IS_SHUT_DOWN", "RULE_IS_WRITTEN")
+HARMLESS = {
+    "GUEST_IS_SHUT_DOWN": VM | {"type": "ct"},
+    "REPLICA_GOES": VM | {"replicate": ["pve2", "pve3"]},
+    "RULE_IS_WRITTEN": COPIED | {"ha": True},
+}
 
 
 @pytest.fixture
@@ -120,8 +132,9 @@ def test_each_check_of_an_effect_holds_at_each_door(effect, name, options, enter
 
 @pytest.mark.parametrize("effect", BETWEEN_CLUSTERS)
 def test_each_check_holds_between_clusters(effect, monkeypatch):
-    file = shipped(guests={100: COPIED | {"ha": True}})
-    file["ha"]["rules"] = {"home": {"type": "node-affinity", "resources": ["vm:100"], "nodes": PAIR}}
+    kind = "ct" if effect == "GUEST_IS_SHUT_DOWN" else "vm"
+    file = shipped(guests={100: COPIED | {"ha": True, "type": kind}})
+    file["ha"]["rules"] = {"home": {"type": "node-affinity", "resources": [f"{kind}:100"], "nodes": PAIR}}
     file["remote"]["nodes"] = ["new1", "new2", "new3"]
     lab = TwoClusters(file)
     unasked = objecting(monkeypatch, getattr(effects, effect))

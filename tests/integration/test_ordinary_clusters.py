@@ -4,17 +4,15 @@
 
 from __future__ import annotations
 
-import socket
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.execution.controller import controller_warnings
 from ansible_collections.pve.mobility.plugins.module_utils.model.replication.schedule import longest_gap
 from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import serialize_snapshot
 from ansible_collections.pve.mobility.plugins.module_utils.planning.drain import plan_drain
-from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Pinned, Policy
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Policy
 from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.planner import plan_upgrade
 from ansible_collections.pve.mobility.plugins.module_utils.work.engine import wait
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.plan import upgrade_lines
@@ -140,15 +138,6 @@ def test_a_linked_clone_is_only_replicated_after_its_template() -> None:
     assert "which pve2 does not have" in call(lab, "replication_job", job).result["msg"]
     assert not call(lab, "replication_job", job | {"guest": 900}).failed
     assert not call(lab, "replication_job", job).failed
-
-
-@pytest.mark.parametrize(
-    ("guest", "warns"), [({"type": "ct"}, True), ({"hostpci0": "0000:01:00.0"}, True), ({}, False)]
-)
-def test_a_plan_that_stops_the_controller_warns(guest: Any, warns: bool, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(socket, "gethostname", lambda: "Admin.example.org")
-    state = snapshot(start({"name": "admin", "disk": "shared:1G", **guest}), "pve1")
-    assert len(controller_warnings(plan_drain(state, "pve1", Policy(pinned=Pinned.STOP)))) == warns
 
 
 def test_the_plan_of_an_upgrade_shows_the_warnings_of_its_moves() -> None:

@@ -27,14 +27,17 @@ def check_memory(move: MoveFacts) -> Iterator[Finding]:
     target, guest = move.target, move.guest
     if not target.maxmem or not guest.maxmem:
         return
-    if guest.type == "qemu" and guest.maxmem > target.maxmem:
+    memory = guest.maxmem
+    if move.config is not None and move.restarts_vm and "memory" in move.config.pending_keys:
+        memory = move.config.memory
+    if guest.type == "qemu" and memory > target.maxmem:
         consequence = "" if move.live else ", so it would not start there"
         yield TOO_BIG.found(
-            f"{guest.label} has {format_size(guest.maxmem)} of memory, but {target.name} has only"
+            f"{guest.label} has {format_size(memory)} of memory, but {target.name} has only"
             f" {format_size(target.maxmem)}{consequence}",
             severity=None if move.needs_qemu else Severity.WARN,
             node=target.name,
-            needs=guest.maxmem,
+            needs=memory,
             has=target.maxmem,
         ).unsure(f"{target.name} may have swap")
         return

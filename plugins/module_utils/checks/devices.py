@@ -8,10 +8,12 @@ from collections.abc import Iterator
 
 from ..common.propstring import parse_properties
 from ..common.quantity import format_count, format_short_list
+from ..model.cluster.mapping import MAPPING_KINDS
 from ..model.guests.guest_config import GuestConfig
 from ..model.moves.mapped_devices import device_counts_by_vm, mapped_device_count, wanted_device_counts
 from ..model.moves.move import Mode, MoveFacts
 from ..model.software.release import parse_version
+from ..model.state import ClusterState
 from .finding import Finding, Kind, Severity
 
 PASSTHROUGH = Kind("passthrough", Severity.BLOCK)
@@ -22,7 +24,12 @@ FORCED = Kind(
 )
 MAPPING = Kind("mapping-missing", Severity.BLOCK)
 VIRTIOFS = Kind("virtiofs-live", Severity.BLOCK, "stop the VM and move it offline")
-VIRTIOFS_DATA = Kind("virtiofs-data", Severity.WARN, "check that the directory on the target holds the same files")
+INVALID = Kind("mapping-invalid", Severity.BLOCK, "plug the device in, or correct the entry in the resource mapping")
+VIRTIOFS_DATA = Kind(
+    "virtiofs-data",
+    Severity.BLOCK,
+    "check that the directory on the target holds the same files, and if so, set accept=virtiofs-data",
+)
 CONFIDENTIAL = Kind("confidential", Severity.BLOCK, "stop the VM and move it offline")
 CLIPBOARD = Kind(
     "clipboard", Severity.BLOCK, "set the clipboard of its display back to default and restart it, or move it offline"
@@ -50,9 +57,9 @@ def check_passthrough(move: MoveFacts) -> Iterator[Finding]:
 
     Direct ones block every move; mapped ones block a live move unless they support it.
     """
-    mapped = move.precondition.mapped
+    mapped = move.device_precondition.mapped
     uses_virtiofs = False
-    for key in move.precondition.local_resources:
+    for key in move.device_precondition.local_resources:
         name, can_move_live = mapped.get(key, ("", False))
         if can_move_live or (name and not move.live):
             continue
@@ -111,7 +118,7 @@ def _check_vnc_clipboard(move: MoveFacts) -> Iterator[Finding]:
 
 def check_mappings(move: MoveFacts) -> Iterator[Finding]:
     """Report mappings without an entry for the target, and mapped directories, whose files differ there."""
-    missing = move.precondition.hindrance(move.target.name).resources
+    missing = move.device_precondition.hindrance(move.target.name).resources
     for key in missing:
         yield MAPPING.found(
             f"{key} is mapped, but the mapping has no entry for {move.target.name}",
@@ -127,14 +134,47 @@ def check_mappings(move: MoveFacts) -> Iterator[Finding]:
             continue
         mapping = move.state.mapping("dir", device.mapping)
         paths = {item.node: item.path for item in mapping.devices} if mapping is not None else {}
+        source, target = paths.get(move.guest.node), paths.get(move.target.name)
+        if source is not None and source == target and is_shared_path(move.state, source):
+            continue
+        # At home, the VM gets the files back that it had.
+        runs_without_files = move.mode is Mode.RESTART and not move.homeward
         yield VIRTIOFS_DATA.found(
             f"{device.key} of {move.guest.label} is directory {device.mapping}, whose files on {move.guest.node} are"
             f" not moved to {move.target.name}",
+            None if runs_without_files else "check that the directory on the target holds the same files",
+            severity=None if runs_without_files else Severity.WARN,
             node=move.target.name,
             key=device.key,
-            source=paths.get(move.guest.node),
-            target=paths.get(move.target.name),
+            source=source,
+            target=target,
         )
+
+
+def is_shared_path(state: ClusterState, path: str) -> bool:
+    """Return whether a directory lies on a shared storage that all nodes mount."""
+    for storage in state.storages:
+        if storage.shared and storage.nodes is None and not storage.disabled:
+            root = storage.where if storage.type == "dir" else f"/mnt/pve/{storage.id}"
+            if root and f"{path}/".startswith(f"{root.rstrip('/')}/"):
+                return True
+    return False
+
+
+def check_mapped_devices_present(move: MoveFacts) -> Iterator[Finding]:
+    """Report mapped devices and directories that the target has an entry for, but does not find."""
+    target = move.target.name
+    for device in move.config.devices if move.config is not None else ():
+        mapping = move.state.mapping(MAPPING_KINDS.get(device.kind, ""), device.mapping or "")
+        if mapping is not None and target in mapping.errors:
+            yield INVALID.found(
+                f"{device.key} of {move.guest.label} is mapped to {mapping.name}, which is invalid on {target}:"
+                f" {mapping.errors[target]}",
+                severity=Severity.WARN if move.mode is Mode.OFFLINE else None,
+                node=target,
+                key=device.key,
+                mapping=mapping.name,
+            )
 
 
 def check_args_and_ct_devices(move: MoveFacts) -> Iterator[Finding]:

@@ -12,6 +12,7 @@ from typing import Generic, TypeVar
 
 from ..model.moves.disk_move import DiskMove
 from ..model.moves.move import MoveFacts
+from ..model.moves.shutdown import GuestShutdown
 from . import (
     blocking,
     capacity,
@@ -25,6 +26,7 @@ from . import (
     formats,
     ha,
     ha_rules,
+    lifelines,
     locks,
     media,
     migration_network,
@@ -33,11 +35,14 @@ from . import (
     nodes,
     placement,
     protection,
+    rebalancing,
     releases,
     replica_loss,
     replication,
+    restarts,
     shared_flag,
     space,
+    start_again,
     storage,
     storage_loss,
     storage_servers,
@@ -82,13 +87,12 @@ GUEST_CHANGES_NODE: Effect[MoveFacts] = Effect(
         encryption.check_target_keys,
         devices.check_passthrough,
         devices.check_mappings,
+        devices.check_mapped_devices_present,
         devices.check_mapped_devices_free,
         devices.check_tpm_on_iscsi,
         devices.check_args_and_ct_devices,
         node_dependencies.check_script_files,
         node_dependencies.check_node_settings,
-        node_dependencies.check_controller_restart,
-        storage_servers.check_restart_of_server,
         storage.check_move_storages,
         storage.check_local_disks,
         storage.check_volumes_exist,
@@ -111,13 +115,25 @@ GUEST_CHANGES_NODE: Effect[MoveFacts] = Effect(
     ]
 )
 
+GUEST_IS_SHUT_DOWN: Effect[GuestShutdown] = Effect(
+    [
+        lifelines.check_lifelines,
+        start_again.check_start_on_own_node,
+        rebalancing.check_rebalancing_at_start,
+        storage_servers.check_shutdown_of_server,
+        restarts.check_pending_changes,
+        restarts.check_boot_is_seen,
+        restarts.check_ha_time_limit,
+    ]
+)
+"""The checks of a running guest's shutdown: for a restart migration, for its node, or to move its disks."""
+
 GUEST_LEAVES_CLUSTER: Effect[MoveFacts] = Effect(
     [
         condition.check_guest_condition,
         locks.check_guest_lock,
         tasks.check_guest_tasks,
         devices.check_passthrough,
-        node_dependencies.check_controller_restart,
     ]
 )
 GUEST_ENTERS_CLUSTER: Effect[MoveFacts] = Effect(

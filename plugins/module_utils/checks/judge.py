@@ -11,6 +11,7 @@ from types import ModuleType
 
 from ..model.moves.disk_move import DiskMove
 from ..model.moves.move import MoveFacts
+from ..model.moves.shutdown import GuestShutdown
 from . import (
     absent_disks,
     backup,
@@ -46,7 +47,6 @@ from . import (
     space,
     storage,
     storage_ids,
-    storage_servers,
     strays,
     tasks,
     thin_pools,
@@ -54,7 +54,7 @@ from . import (
     work,
     zfs,
 )
-from .effects import DISKS_CHANGE_STORAGE, GUEST_CHANGES_NODE, Effect
+from .effects import DISKS_CHANGE_STORAGE, GUEST_CHANGES_NODE, GUEST_IS_SHUT_DOWN, Effect
 from .finding import Finding, Kind, Severity
 from .repeated_remedies import without_repeated_remedies
 from .scope import Scope
@@ -117,6 +117,7 @@ PREVENTS_START = frozenset(
         ha.NODE_AFFINITY,
         devices.PASSTHROUGH,
         devices.MAPPING,
+        devices.INVALID,
         devices.TAKEN,
         devices.TPM_ADDRESS,
         node_dependencies.HOOKSCRIPT,
@@ -143,13 +144,26 @@ def judge_move(move: MoveFacts) -> Iterator[Finding]:
 
 def judge_start(move: MoveFacts) -> Iterator[Finding]:
     """Return what prevents a start of the guest on the target without a move, for example after its node failed."""
-    found = (item for item in _judge_single_move(move, Effect(_START_CHECKS)) if item.id in PREVENTS_START)
+    found = (item for item in _judge_effect(move, Effect(_START_CHECKS)) if item.id in PREVENTS_START)
     # A start does not need what only snapshots have.
     return (item for item in found if "snapshots" not in item.evidence and item.evidence.get("certain", True))
 
 
-def _judge_single_move(move: MoveFacts, effect: Effect[MoveFacts] = GUEST_CHANGES_NODE) -> Iterator[Finding]:
-    """Yield the findings for the move of one guest without its partners, each with the guest's VMID.
+def judge_shutdown(shutdown: GuestShutdown | None) -> list[Finding]:
+    """Return all findings about the shutdown of a running guest, if there is one."""
+    if shutdown is None:
+        return []
+    return [replace(found, guest=shutdown.guest.vmid) for found in GUEST_IS_SHUT_DOWN.judge(shutdown)]
+
+
+def _judge_single_move(move: MoveFacts) -> Iterator[Finding]:
+    """Yield the findings for the move of one guest without its partners."""
+    yield from _judge_effect(move, GUEST_CHANGES_NODE)
+    yield from judge_shutdown(move.shutdown)
+
+
+def _judge_effect(move: MoveFacts, effect: Effect[MoveFacts]) -> Iterator[Finding]:
+    """Yield the findings of one effect of a move, each with the guest's VMID.
 
     The VMID is added here so that the checks do not have to.
     """
@@ -174,6 +188,7 @@ def move_kinds() -> dict[str, Kind]:
     """Return every kind of finding about moves of guests, by ID."""
     found = (
         *GUEST_CHANGES_NODE.checks,
+        *GUEST_IS_SHUT_DOWN.checks,
         *SCOPE_CHECKS,
         partners.check_ha_partners,
         pinned.pinned_finding,
@@ -186,7 +201,9 @@ def move_kinds() -> dict[str, Kind]:
 
 def disk_kinds() -> dict[str, Kind]:
     """Return every kind of finding about moves of disks to another storage, by ID."""
-    return {kind.id: kind for kind in (*_kinds_of(disks), sources.IN_USE, storage_servers.SERVER)}
+    modules = [disks, *(sys.modules[check.__module__] for check in GUEST_IS_SHUT_DOWN.checks)]
+    kinds = [kind for module in modules for kind in _kinds_of(module)]
+    return {kind.id: kind for kind in (*kinds, sources.IN_USE)}
 
 
 def import_kinds() -> dict[str, Kind]:

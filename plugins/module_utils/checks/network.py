@@ -80,7 +80,8 @@ def doubtful_bridges(state: ClusterState, guests: Iterable[Guest], name: str) ->
         return set()
     found = set()
     for guest in guests:
-        if guest.node != name:
+        # A guest that runs here may be shut down, and then needs its bridge again.
+        if guest.node != name or guest.running:
             move = MoveFacts(guest=guest, target=node, mode=Mode.RESTART, precondition=Precondition(True), state=state)
             found |= {item.evidence["bridge"] for item in check_network_devices(move) if item.evidence.get("unsure")}
     return found

@@ -5,19 +5,22 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import replace
 
+from ..common.quantity import format_short_list
 from ..model.guests.guest_config import GuestConfig
 from ..model.moves.move import Mode, MoveFacts
 from ..model.network.interfaces import parse_ranges
+from .devices import is_shared_path
 from .finding import Finding, Kind, Severity
 
 HOOKSCRIPT = Kind("hookscript-local", Severity.BLOCK, "put the script on shared storage, or copy it to the target")
-SNIPPET = Kind("snippet-local", Severity.WARN, "put the snippet on shared storage, or copy it to the target")
+SNIPPET = Kind("snippet-local", Severity.BLOCK, "put the snippet on shared storage, or copy it to the target")
 AFFINITY = Kind("cpu-affinity", Severity.BLOCK, "choose a bigger node, or change affinity and restart the VM")
 SETTING = Kind("node-setting", Severity.WARN, "check that the target provides it")
-CONTROLLER = Kind("controller-stops", Severity.WARN, "run Ansible on another machine, or move this guest by hand first")
 
+_UNSEEN = "listing such files needs Datastore.Allocate, and the content type snippets"
+_SYSTEM_FOLDERS = ("/dev/", "/proc/", "/sys/", "/run/", "/var/run/", "/etc/", "/lib/", "/usr/")
+"""What is mounted from these folders is a part of the node's system, and no data of a container."""
 _NEEDS = {
     "hugepages": "enough free huge pages of that size",
     "numa": "these NUMA nodes",
@@ -30,29 +33,39 @@ _NEEDS = {
 
 
 def check_script_files(move: MoveFacts) -> Iterator[Finding]:
-    """Report a hook script or cloud-init snippets that the target lacks; each start reads them."""
+    """Report a hook script or cloud-init snippets that the target lacks; each start reads them.
+
+    A guest that restarts is off by then, so a file that may be missing blocks too.
+    """
     config, label = move.config, move.guest.label
     if config is None:
         return
+    restarts = move.mode is Mode.RESTART
     if config.hookscript and (missing := _why_file_unavailable(move, config.hookscript)):
         why, certain = missing
-        yield HOOKSCRIPT.found(
+        blocks = (certain and move.live) or (restarts and (certain or not move.homeward))
+        found = HOOKSCRIPT.found(
             f"hook script {config.hookscript} of {label} is on {why}",
-            severity=None if certain and move.mode is not Mode.OFFLINE else Severity.WARN,
+            severity=None if blocks else Severity.WARN,
             node=move.target.name,
             storage=config.hookscript.partition(":")[0],
             script=config.hookscript,
+            **({} if certain else {"unsure": True}),
         )
+        yield found if certain else found.unsure(_UNSEEN)
     for snippet in config.snippets.values():
         if missing := _why_file_unavailable(move, snippet):
             why, certain = missing
-            yield SNIPPET.found(
+            blocks = restarts and config.has_cloudinit and (certain or not move.homeward)
+            found = SNIPPET.found(
                 f"{label} needs the cloud-init snippet {snippet} (cicustom) for its next start. It is on {why}",
+                severity=None if blocks else Severity.WARN,
                 node=move.target.name,
                 storage=snippet.partition(":")[0],
                 snippet=snippet,
                 certain=certain,
             )
+            yield found if certain else found.unsure(_UNSEEN)
 
 
 def _why_file_unavailable(move: MoveFacts, volid: str) -> tuple[str, bool] | None:
@@ -66,6 +79,8 @@ def _why_file_unavailable(move: MoveFacts, volid: str) -> tuple[str, bool] | Non
         return f"{name}, which {target} does not have", True
     if status is not None and not status.active:
         return f"{name}, which is not active on {target}", True
+    if move.config is not None and volid in move.config.absent_files:
+        return f"{name}, where it no longer exists", True
     if storage.shared or state.seen_on(target, volid):
         return None
     # A start reads the file by its path, but the API only lists the content types that the storage is meant for.
@@ -84,6 +99,17 @@ def check_node_settings(move: MoveFacts) -> Iterator[Finding]:
         if key == "affinity":
             yield from _check_cpu_affinity(move, value)
             continue
+        if key == "lxc.mount.entry" and (folders := _folders_left_behind(move, value)):
+            yield SETTING.found(
+                f"{move.guest.label} mounts {format_short_list(folders)} of {move.guest.node} ({key}), whose files are"
+                f" not moved to {target}",
+                f"if all nodes have the same files there, use a mount point with shared=1, or set accept={SETTING.id}",
+                severity=Severity.BLOCK,
+                node=target,
+                key=key,
+                value=value,
+            )
+            continue
         if key == "vmstatestorage":
             storage = move.state.storage(value)
             if storage is None or storage.on(target):
@@ -92,6 +118,14 @@ def check_node_settings(move: MoveFacts) -> Iterator[Finding]:
         yield SETTING.found(
             f"{move.guest.label} has {key} ({value}), and needs {needs} on {target}", node=target, key=key, value=value
         )
+
+
+def _folders_left_behind(move: MoveFacts, sources: str) -> list[str]:
+    """Return the directories of its node without which a container would run after a restart migration."""
+    if move.mode is not Mode.RESTART or move.homeward:
+        return []
+    paths = [path for path in sources.split(", ") if path.startswith("/")]
+    return [path for path in paths if not (f"{path}/".startswith(_SYSTEM_FOLDERS) or is_shared_path(move.state, path))]
 
 
 def _node_dependent_settings(move: MoveFacts, config: GuestConfig) -> dict[str, str]:
@@ -121,18 +155,3 @@ def _check_cpu_affinity(move: MoveFacts, cpus: str) -> Iterator[Finding]:
             affinity=cpus,
             threads=threads,
         )
-
-
-def check_controller_restart(move: MoveFacts) -> Iterator[Finding]:
-    """Report the restart of the guest in which Ansible runs."""
-    if not move.live and move.guest.running and move.config is not None and move.config.controller:
-        found = stops_controller_finding(move.guest.label)
-        # Proxmox VE finishes the restart of a container or an HA guest by itself. That of a VM is our work.
-        yield replace(found, severity=Severity.BLOCK) if move.restarts_vm and not move.managed else found
-
-
-def stops_controller_finding(label: str) -> Finding:
-    """Return the finding for work that shuts down the guest in which Ansible runs."""
-    return CONTROLLER.found(
-        f"{label} seems to be the Ansible controller itself, so shutting it down ends this run halfway"
-    )

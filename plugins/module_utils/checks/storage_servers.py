@@ -7,8 +7,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 
 from ..common.quantity import format_short_list, singular_or_plural
-from ..model.cluster.resources import Guest
-from ..model.moves.move import MoveFacts
+from ..model.moves.shutdown import GuestShutdown
 from ..model.state import ClusterState
 from ..model.verdicts.storage_servers import storages_served_by_guest, storages_served_by_node, users_of
 from .finding import Finding, Kind, Severity
@@ -21,21 +20,12 @@ SERVER = Kind(
 )
 
 
-def check_restart_of_server(move: MoveFacts) -> Iterator[Finding]:
-    """Report a move that shuts down a guest which serves a storage."""
-    if not move.live:
-        yield from check_guest_shutdown(move.state, move.guest, "its move")
-
-
-def check_guest_shutdown(
-    state: ClusterState, guest: Guest, what: str = "its shutdown", off: Collection[int] = ()
-) -> Iterator[Finding]:
-    """Report that running guests lose their disks while this guest is off.
-
-    :param off: the guests that are shut down together with it.
-    """
+def check_shutdown_of_server(shutdown: GuestShutdown) -> Iterator[Finding]:
+    """Report that running guests lose their disks while this guest is off."""
+    state, guest = shutdown.state, shutdown.guest
     storages = storages_served_by_guest(state, guest)
-    if harm := _describe_harm(state, storages, off):
+    if harm := _describe_harm(state, storages, shutdown.together):
+        what = "its shutdown" if shutdown.stays else "its move"
         message = f"{guest.label} serves {_named(storages)}, so during {what} {harm}"
         yield SERVER.found(message, guest=guest.vmid, storage=storages[0], storages=storages)
 

@@ -9,10 +9,8 @@ from collections.abc import Iterable
 from functools import cache
 from pathlib import Path
 
-from ..checks.node_dependencies import CONTROLLER, stops_controller_finding
 from ..common.ignoring import ignoring
 from ..model.guests.guest_config import Nic
-from ..planning.placement.plan import Fate, Plan
 
 
 def is_controller(name: str, nics: Iterable[Nic] = ()) -> bool:
@@ -28,10 +26,3 @@ def _own_mac_addresses() -> frozenset[str]:
         with ignoring(OSError):
             found.add(path.read_text(encoding="ascii").strip())
     return frozenset(found)
-
-
-def controller_warnings(plan: Plan) -> list[str]:
-    """Return a sentence for each guest that the plan restarts or stops, and that seems to be the controller."""
-    labels = {move.label for move in plan.moves if CONTROLLER.id in move.warnings}
-    labels |= {stay.label for stay in plan.stays if stay.fate is Fate.STOP and is_controller(stay.name)}
-    return [f"{found.message} ({found.id}); {found.remedy}." for found in map(stops_controller_finding, sorted(labels))]

@@ -36,10 +36,10 @@ from .replication.replica_evidence import ReplicaEvidence
 from .software.release import GUEST_IDENTITY, parse_version
 from .storage.storages import SeenVolume, Storage, StorageStatus
 
-SCHEMA = 5
+SCHEMA = 6
 """The version of a snapshot's shape. It grows when a reader of the old shape would misunderstand the new one.
 
-Schemas 1 to 4 lack only fields that have defaults.
+Schemas 1 to 5 lack only fields that have defaults.
 """
 
 PARTS: dict[str, tuple[str, ...]] = {
@@ -92,6 +92,10 @@ def _lock_unknown(_node: str, _dataset: str) -> str:
 
 def _no_agent_addresses(_guest: Guest) -> frozenset[str]:
     return frozenset()
+
+
+def _agent_may_answer(_guest: Guest) -> bool:
+    return True
 
 
 def _lookup_by_key(pairs: _Pairs[_Key, _Item]) -> Callable[[ClusterState, _Key], _Item | None]:
@@ -183,6 +187,7 @@ class ClusterState:
         login by SSH. A saved snapshot does not have it.
     :ivar locked_by: a function that tells which key a dataset lacks. It reads like ``encrypted``.
     :ivar agent_addresses: a function that asks the agent of a VM for its IP addresses. It reads on demand too.
+    :ivar agent_answers: a function that tells whether that agent answers this user. A saved snapshot assumes so.
     :ivar replica_evidence: the datasets, volumes and logs by which :func:`replica.judge_replica` judges replicas. A
         saved snapshot does not have them.
     :ivar projected: the guests that a plan has moved, and whose volumes it has counted with their full size.
@@ -231,6 +236,9 @@ class ClusterState:
     locked_by: LockedBy = field(default=_lock_unknown, compare=False, repr=False, metadata=UNSAVED)
     agent_addresses: Callable[[Guest], frozenset[str]] = field(
         default=_no_agent_addresses, compare=False, repr=False, metadata=UNSAVED
+    )
+    agent_answers: Callable[[Guest], bool] = field(
+        default=_agent_may_answer, compare=False, repr=False, metadata=UNSAVED
     )
     replica_evidence: ReplicaEvidence = field(default=ReplicaEvidence(), compare=False, repr=False, metadata=UNSAVED)
     projected: frozenset[int] = field(default=frozenset(), compare=False, repr=False, metadata=UNSAVED)

@@ -10,8 +10,10 @@ from dataclasses import dataclass, replace
 from ..checks import locks, tasks
 from ..checks.capacity import MEMORY
 from ..checks.finding import Finding, Severity
+from ..checks.lifelines import CONSENTS
 from ..checks.nodes import UNREPORTED
 from ..checks.pinned import PINNED, UNPROVEN, no_target_finding, pinned_finding
+from ..checks.restarts import HA_LIMIT
 from ..model.cluster.condition import Condition
 from ..model.cluster.resources import Guest
 from ..model.ha.manager import MAY_START
@@ -37,6 +39,7 @@ from .placement.relaxing import (
     without_rules,
 )
 from .placement.servers import check_servers_of_plan
+from .placement.shutdowns import OF_ANY_SHUTDOWN, judge_shutdowns
 from .placement.steps import schedule_moves
 from .placement.targets import TargetSearch
 from .placement.versions import node_versions, nodes_without_return
@@ -115,6 +118,7 @@ def _plan_and_judge(state: ClusterState, node: str, policy: Policy) -> JudgedPla
         why = UNREPORTED if source.status == "unknown" else dead_node_remedy(node)
         problems.append(f"{node} is {source.status}: {why}.")
     findings = [finding for item in placing.placed.values() for finding in item.judged.findings] + cluster_findings
+    findings = [finding for finding in findings if finding.id not in CONSENTS]
     held = []
     for item in placing.held.values():
         causes = _why_guest_stays(placing, item)
@@ -127,6 +131,10 @@ def _plan_and_judge(state: ClusterState, node: str, policy: Policy) -> JudgedPla
         findings += causes
         if blocking and stay.fate is Fate.HOLDS and policy.pinned is not Pinned.SKIP:
             problems.append(stay.problem)
+    held, shutdowns = judge_shutdowns(state, policy, timed.moves, held)
+    problems += findings_as_sentences(options.blocking(shutdowns))
+    # The plan has HA's time limits in one line.
+    findings = [finding for finding in (*findings, *shutdowns) if finding.id != HA_LIMIT.id]
     problems += budget_problems(state.guests, policy, timed.moves, held)
     problems += [
         f"{move.label} is excluded, but an HA rule moves it with its partners; exclude all of them, or none."
@@ -192,6 +200,8 @@ def _why_guest_stays(placing: TargetSearch, held: HeldGuest) -> list[Finding]:
     nearest = find_node(placing.state, next(iter(reasons)))
     arriving = placing.arriving.get(nearest.name, frozenset())
     judged = placing.movers.judge(placing.facts_for(held.guest, nearest, arriving))
+    # What its shutdown means is judged when it is known whether it stays.
+    judged = replace(judged, findings=tuple(item for item in judged.findings if item.id not in OF_ANY_SHUTDOWN))
     if not judged.blocking:
         return [*judged.findings, pinned_finding(held.guest, reasons, Severity.BLOCK)]
     first = reasons[nearest.name][0]

@@ -10,7 +10,7 @@ from typing import Any
 
 from ...module_utils.checks.finding import Severity
 from ...module_utils.checks.judge import move_kinds
-from ...module_utils.checks.node_dependencies import CONTROLLER
+from ...module_utils.checks.restarts import PENDING
 from ...module_utils.common.grouped import group_by_key
 from ...module_utils.common.propstring import natural_item_key, natural_sort_key
 from ...module_utils.common.quantity import (
@@ -25,7 +25,7 @@ from ...module_utils.planning.upgrade.onboot import ONBOOT
 from ...module_utils.planning.upgrade.renewal import OLD_QEMU
 from .progress import size
 from .software import software_lines
-from .ways import is_noteworthy, off_for, price_of, steps_of, way_of
+from .ways import guest_label, ha_limit_line, is_noteworthy, off_for, pending_lines, price_of, steps_of, way_of
 
 ROWS = 30
 """Moves, guests that stay and problems that are listed; the rest is counted, and is in the result and the report."""
@@ -64,7 +64,7 @@ def interruptions(plan: Mapping[str, Any]) -> str:
         "To be started by onboot": [stay for stay in plan["stays"] if ONBOOT in stay["findings"] and stay["remedy"]],
     }
     return " ".join(
-        f"{words}: {format_short_list(list(dict.fromkeys(map(_label, rows))), 8)}."
+        f"{words}: {format_short_list(list(dict.fromkeys(map(guest_label, rows))), 8)}."
         for words, rows in kinds.items()
         if rows
     )
@@ -73,8 +73,9 @@ def interruptions(plan: Mapping[str, Any]) -> str:
 def shared_nodes(moves: Iterable[Mapping[str, Any]]) -> list[str]:
     """Return a sentence for each move that puts guests on one node which an HA rule keeps apart."""
     return [
-        f"{_label(move)} will share {move['target']} with {format_short_list(move['beside'])} while {move['source']} is"
-        f" empty. Meanwhile, the HA {singular_or_plural(move['relaxes'], 'rule', 'rules')}"
+        f"{guest_label(move)} will share {move['target']} with {format_short_list(move['beside'])} while"
+        f" {move['source']} is empty. Meanwhile, the HA"
+        f" {singular_or_plural(move['relaxes'], 'rule', 'rules')}"
         f" {format_short_list(move['relaxes'])} {singular_or_plural(move['relaxes'], 'is', 'are')} disabled."
         for move in moves
         if move.get("beside")
@@ -113,6 +114,7 @@ def upgrade_lines(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
     yield from ((f"  {text}", "yellow") for text in shared_nodes(plan["moves"])[:ROWS])
     yield from _ways(plan)
     yield from _stays(plan)
+    yield from _shutdown_lines([*plan["moves"], *plan["stays"]])
     if price := price_of(plan["moves"], plan["stays"]):
         yield price, None
     yield from _warnings(plan)
@@ -136,16 +138,27 @@ def reasons(plan: Mapping[str, Any]) -> list[str]:
 
 
 def _warnings(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
-    """Return a line for each kind of warning about the moves. The one about the controller has its own sentence."""
+    """Return a line for each kind of warning about the moves and shutdowns. Pending changes have their own lines."""
     known = move_kinds()
-    texts = {name: text for move in reversed(plan["moves"]) for name, text in move.get("warning_texts", {}).items()}
-    for name, labels in group_by_key(
-        (name, _label(move)) for move in plan["moves"] for name in move["warnings"]
-    ).items():
+    rows = [*plan["moves"], *plan["stays"]]
+    texts = {name: text for row in reversed(rows) for name, text in row.get("warning_texts", {}).items()}
+    warned = [(name, guest_label(move)) for move in plan["moves"] for name in move["warnings"]]
+    warned += [(name, guest_label(stay)) for stay in plan["stays"] for name in stay.get("warning_texts", ())]
+    for name, labels in group_by_key(warned).items():
         kind = known.get(name)
-        if kind is not None and kind.severity is not Severity.INFO and kind is not CONTROLLER:
+        if kind is not None and kind.severity is not Severity.INFO and kind is not PENDING:
             text = texts.get(name, "see the list of findings in the documentation")
             yield f"  Warning {name} for {format_short_list(list(dict.fromkeys(labels)))}: {text}", "yellow"
+
+
+def _shutdown_lines(rows: Sequence[Mapping[str, Any]]) -> Iterator[tuple[str, str | None]]:
+    """Yield the pending changes that these moves and stays apply, and HA's time limits."""
+    pending = pending_lines(rows)
+    yield from ((f"  {text}", "yellow") for text in pending[:ROWS])
+    if len(pending) > ROWS:
+        yield f"  … and {len(pending) - ROWS} more guests with pending changes", "yellow"
+    if text := ha_limit_line(rows):
+        yield f"  {text}", None
 
 
 def peak(plan: Mapping[str, Any], number: int) -> str:
@@ -235,7 +248,7 @@ def _ways(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
     if plan.get("pinned") != "auto":
         moves = [move for move in moves if steps_of(move)]
     for move in moves[:ROWS]:
-        yield f"  {_label(move)}  {move['source']} → {move['target']}  {way_of(move)}", None
+        yield f"  {guest_label(move)}  {move['source']} → {move['target']}  {way_of(move)}", None
     if len(moves) > ROWS:
         yield f"  … and {len(moves) - ROWS} more such moves", None
 
@@ -253,9 +266,9 @@ def _stays(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
         yield f"  … and {len(told) - ROWS} more guests that cannot move", "yellow"
     onboot = [stay for stay in plan["stays"] if ONBOOT in stay["findings"]][:ROWS]
     for stay in onboot:
-        yield f"  {_label(stay)}  {'; '.join(filter(None, (stay['why'], stay['remedy'])))}", "yellow"
+        yield f"  {guest_label(stay)}  {'; '.join(filter(None, (stay['why'], stay['remedy'])))}", "yellow"
     old = [stay for stay in plan["stays"] if OLD_QEMU in stay["findings"]]
-    for why, labels in group_by_key((stay["why"], _label(stay)) for stay in old).items():
+    for why, labels in group_by_key((stay["why"], guest_label(stay)) for stay in old).items():
         yield (
             (
                 f"  {', '.join(labels)}  {singular_or_plural(labels, 'keeps', 'keep')} an older QEMU until started"
@@ -301,7 +314,8 @@ def drain_lines(
             "stays": singular_or_plural(alike, "stays", "stay"),
         }[stay["fate"]]
         remedy = f"; {stay['remedy']}" if stay["remedy"] and stay["fate"] == "holds" else ""
-        yield f"  {format_short_list(list(map(_label, alike)), ROWS)}  {word}: {stay['why']}{remedy}", colour
+        yield f"  {format_short_list(list(map(guest_label, alike)), ROWS)}  {word}: {stay['why']}{remedy}", colour
+    yield from _shutdown_lines([*moves, *stays])
     if each and not plan.get("problems") and (price := price_of(moves, stays)):
         yield price, None
     for problem in untold(plan, stays):
@@ -313,7 +327,7 @@ def move_lines(moves: Sequence[Mapping[str, Any]]) -> Iterator[tuple[str, str | 
     if moves:
         yield "", None
     for move in moves[:ROWS]:
-        yield f"  {_label(move)}  {move['source']} → {move['target']}  {_how(move)}", None
+        yield f"  {guest_label(move)}  {move['source']} → {move['target']}  {_how(move)}", None
     if len(moves) > ROWS:
         targets = Counter(move["target"] for move in moves)
         more = ", ".join(f"{number} to {name}" for name, number in sorted(targets.items(), key=natural_item_key))
@@ -322,12 +336,8 @@ def move_lines(moves: Sequence[Mapping[str, Any]]) -> Iterator[tuple[str, str | 
 
 def untold(plan: Mapping[str, Any], stays: Iterable[Mapping[str, Any]]) -> list[str]:
     """Problems of a plan that are not about one of these guests, of which it is told already."""
-    told = tuple(cannot_leave(_label(stay), stay["node"]) for stay in stays)
+    told = tuple(cannot_leave(guest_label(stay), stay["node"]) for stay in stays)
     return [problem for problem in plan.get("problems") or () if not problem.startswith(told)]
-
-
-def _label(move: Mapping[str, Any]) -> str:
-    return f"{move['guest']} {move['name']}".rstrip()
 
 
 def _how(move: Mapping[str, Any]) -> str:

@@ -19,6 +19,7 @@ from typing import Any
 from ansible.utils.display import Display
 
 from ...module_utils.api.clock import Clock
+from ...module_utils.checks.restarts import HA_LIMIT
 from ...module_utils.common.grouped import group_by_key
 from ...module_utils.common.ignoring import log_ignored
 from ...module_utils.common.quantity import and_more, format_short_list, singular_or_plural
@@ -60,6 +61,7 @@ class Terminal(Report):
         self.afterwards: Callable[[], None] | None = None
         self._clock = Clock(1.0)
         self._warned: set[str] = set()
+        self._told_ha_limit = False
         self._said: dict[Any, tuple[str, float]] = {}
 
     def say(self, text: str, colour: str | None = None) -> None:
@@ -73,10 +75,16 @@ class Terminal(Report):
         self.off = off
 
     def plan(self, plan: Mapping[str, Any], step: int | None = None) -> None:
+        self._told_ha_limit = True
         for text, colour in drain_lines(plan, step, each=self.each):
             self.say(text, colour)
 
     def findings(self, findings: Iterable[Mapping[str, Any]]) -> None:
+        findings = list(findings)
+        limit = next((row for row in findings if row["id"] == HA_LIMIT.id), None)
+        if limit is not None and not self._told_ha_limit:
+            self._told_ha_limit = True
+            self.say(f"  {limit['message']}; {limit['remedy']}.")
         new = [row for row in findings if row["severity"] != "info" and self._is_new(row["message"])]
         for alike in group_by_key(((row["id"], row["remedy"]), row) for row in new).values():
             if len(alike) >= MANY:

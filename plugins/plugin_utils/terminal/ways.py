@@ -7,7 +7,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ...module_utils.common.quantity import format_count, format_duration, singular_or_plural
+from ...module_utils.common.grouped import group_by_key
+from ...module_utils.common.quantity import format_count, format_duration, format_short_list, singular_or_plural
 
 Row = Mapping[str, Any]
 
@@ -52,6 +53,25 @@ def price_of(moves: Iterable[Row], stays: Iterable[Row]) -> str:
     if until_return := [stay for stay in stopped if not stay.get("outage")]:
         parts.append(f"{format_count(len(until_return), 'guest')} until the node is back")
     return f"Without service: {', and '.join(parts)}." if parts else ""
+
+
+def pending_lines(rows: Iterable[Row]) -> list[str]:
+    """Return a line for each guest of these moves and stays whose restart applies pending changes."""
+    keys = {guest_label(row): row["pending"] for row in rows if row.get("pending")}
+    return [f"{label}  its restart applies pending changes: {', '.join(names)}" for label, names in keys.items()]
+
+
+def ha_limit_line(rows: Iterable[Row]) -> str:
+    """Return when HA kills the guests of these moves and stays; empty if it shuts none down."""
+    by_limit = group_by_key((row["killed_after"], guest_label(row)) for row in rows if row.get("killed_after"))
+    parts = []
+    for limit, labels in sorted(by_limit.items()):
+        parts.append(f"{format_short_list(list(dict.fromkeys(labels)))} after {format_duration(limit)}")
+    return f"HA kills a guest that has not shut down in time: {'; '.join(parts)}." if parts else ""
+
+
+def guest_label(row: Row) -> str:
+    return f"{row['guest']} {row['name']}".rstrip()
 
 
 def _rounded(seconds: float) -> str:

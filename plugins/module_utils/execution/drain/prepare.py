@@ -11,7 +11,8 @@ from typing import Any
 from ...api.errors import Blocked, Invalid
 from ...api.session import Session
 from ...checks.finding import Finding, Severity
-from ...checks.node_dependencies import stops_controller_finding
+from ...checks.restarts import HA_LIMIT, PENDING
+from ...checks.storage_servers import SERVER
 from ...common.grouped import group_by_key
 from ...common.propstring import natural_sort_key
 from ...common.quantity import and_more, format_short_list
@@ -23,16 +24,16 @@ from ...model.records.record import cordoned_nodes, with_cordons
 from ...model.records.recovery import dead_node_remedy
 from ...model.state import ClusterState
 from ...model.verdicts.pending_undo import owed_starts
-from ...planning.drain import JudgedPlan, judge_drain
+from ...planning.drain import JudgedPlan, findings_as_sentences, judge_drain
 from ...planning.placement.budgets import budget_problems
 from ...planning.placement.flooding import flooding_findings
 from ...planning.placement.home import terraform_warnings
 from ...planning.placement.moves import MoveBuilder
 from ...planning.placement.plan import Fate, How, Move, Plan, Step, StepKind
 from ...planning.placement.policy import Policy
+from ...planning.placement.shutdowns import judge_shutdowns
 from ...planning.placement.versions import nodes_without_return
 from ...work.report import Report
-from ..controller import is_controller
 from ..executor.ha_rules import require_right_to_relax
 from ..locate import read_resources
 from ..move.in_flight import InFlightReader
@@ -91,14 +92,13 @@ def prepare_drain(work: DrainRecord, request: DrainRequest, report: Report) -> P
     session, plan = work.session, request.plan
     rights = read_rights(session)
     require_privileges(rights, ["drain"], "to plan the moves")
+    plain_reboot = request.stops_later and "restart" not in work.record.safeguards
+    request = replace(request, policy=replace(request.policy, plain_reboot=plain_reboot))
     findings: list[Finding] = []
     if plan is None:
         state, judged = _plan(work, request)
         plan = judged.plan
-        staying = {stay.guest for stay in plan.stays}
-        findings += [
-            item for item in judged.findings if item.severity is not Severity.BLOCK and item.guest not in staying
-        ]
+        findings += _findings_to_report(judged)
         step = request.step_of(plan)
     else:
         require_same_cluster(session, plan, "The plan")
@@ -108,6 +108,7 @@ def prepare_drain(work: DrainRecord, request: DrainRequest, report: Report) -> P
         sources = {move.source for move in plan.moves_of(step)} | set(request.emptied)
         state = collect_snapshot(session, SnapshotParts(EVERYTHING, Selector(nodes=frozenset(sources))))
         findings = _planned_findings(state, request, plan.moves_of(step))
+        findings += _require_safe_shutdowns(state, request, plan, step)
     if request.require_empty and not request.maintenance:
         plan = replace(plan, problems=(*plan.problems, *_failback_problems(state, plan.moves_of(step))))
     stopping = [stay.guest for stay in plan.stays_of(step.number, Fate.STOP)]
@@ -121,13 +122,9 @@ def prepare_drain(work: DrainRecord, request: DrainRequest, report: Report) -> P
         raise Blocked(why, **check_mode_result(plan, step, work.path))
     report.plan(plan.as_dict(), step.number)
     _refuse_if_targets_too_old(plan, step, state)
-    findings += [
-        stops_controller_finding(stay.label)
-        for stay in plan.stays
-        if stay.guest in stopping and is_controller(stay.name)
-    ]
     findings += flooding_findings(plan, plan.moves_of(step), state, request.policy.judge)
-    shown = [item for item in findings if item.id not in request.policy.judge.accept]
+    # The plan has a line for the pending changes of each guest.
+    shown = [item for item in findings if item.id not in {*request.policy.judge.accept, PENDING.id}]
     report.findings(_one_row_per_id(shown if step.moves or stopping else []))
     return PreparedDrain(
         snapshot=state,
@@ -137,6 +134,31 @@ def prepare_drain(work: DrainRecord, request: DrainRequest, report: Report) -> P
         warnings=_target_warnings(plan, step, state, request.policy.judge.placement),
         findings=[item.as_dict() for item in findings],
     )
+
+
+def _findings_to_report(judged: JudgedPlan) -> list[Finding]:
+    """Return the warnings of a plan. Of a guest that stays, only those about its shutdown matter."""
+    staying = {stay.guest: stay.warning_texts for stay in judged.plan.stays}
+    found = []
+    for item in judged.findings:
+        if item.severity is not Severity.BLOCK and (item.guest not in staying or item.id in staying[item.guest]):
+            found.append(item)
+    return found
+
+
+def _require_safe_shutdowns(state: ClusterState, request: DrainRequest, plan: Plan, step: Step) -> list[Finding]:
+    """Judge the shutdowns of a given plan again, for this cluster and this controller. Return the warnings.
+
+    :raises Blocked: a finding blocks one of them.
+    """
+    moves = [move for move in plan.moves_of(step) if move.how is not How.FAILBACK]
+    _stays, findings = judge_shutdowns(state, request.policy, moves, plan.stays_of(step.number))
+    # Who needs a storage was judged with the plan, which knew all guests.
+    findings = [item for item in findings if item.id not in (SERVER.id, HA_LIMIT.id)]
+    if blocking := request.policy.judge.blocking(findings):
+        problems = findings_as_sentences(blocking)
+        raise Blocked(f"{problems[0]} No guest was moved.", findings=[item.as_dict() for item in blocking])
+    return [item for item in findings if item.severity is not Severity.BLOCK]
 
 
 def _one_row_per_id(findings: Iterable[Finding]) -> Iterator[dict[str, Any]]:

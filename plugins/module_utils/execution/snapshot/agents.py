@@ -16,21 +16,28 @@ class AgentAddresses:
     def __init__(self, session: Session, guests: tuple[Guest, ...]) -> None:
         self._session = session
         self._guests = guests
-        self._found: dict[int, frozenset[str]] = {}
+        self._found: dict[int, frozenset[str] | None] = {}
 
     def __call__(self, guest: Guest) -> frozenset[str]:
+        return self._ask(guest) or frozenset()
+
+    def answers(self, guest: Guest) -> bool:
+        """Return whether the agent answers this user."""
+        return self._ask(guest) is not None
+
+    def _ask(self, guest: Guest) -> frozenset[str] | None:
         if guest.vmid not in self._found:
             # A plan may have put the guest on another node already.
             real = next((item for item in self._guests if item.vmid == guest.vmid), guest)
             self._found[guest.vmid] = self._read(real)
         return self._found[guest.vmid]
 
-    def _read(self, guest: Guest) -> frozenset[str]:
+    def _read(self, guest: Guest) -> frozenset[str] | None:
         try:
             answer = self._session.get(f"{guest.path}/agent/network-get-interfaces") or {}
         except ApiError as error:
             log_ignored(error)
-            return frozenset()
+            return None
         interfaces = answer.get("result")
         if not isinstance(interfaces, list):
             return frozenset()

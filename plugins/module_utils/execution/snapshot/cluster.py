@@ -18,7 +18,7 @@ from ...api.task_list import (
 )
 from ...common.ignoring import ignoring
 from ...common.propstring import parse_bool, parse_int
-from ...model.cluster.mapping import parse_resource_mapping
+from ...model.cluster.mapping import ResourceMapping, parse_resource_mapping
 from ...model.cluster.move_failure import FailedMove
 from ...model.cluster.options import parse_cluster_options
 from ...model.cluster.resources import Guest
@@ -183,8 +183,12 @@ class ClusterReading:
             "ha": self.ha,
             "ha_resources": self._resources,
             "replication_jobs": tuple(jobs.get(job.id, job) for job in self.jobs if job.guest in chosen),
-            "mappings": tuple(item for kind in _MAPPINGS for item in self._fields.get(kind, ())),
         }
+
+    @property
+    def mappings(self) -> tuple[ResourceMapping, ...]:
+        """The resource mappings of all kinds; empty when they were not asked for."""
+        return tuple(item for kind in _MAPPINGS for item in self._fields.get(kind, ()))
 
     @property
     def storages(self) -> tuple[Storage, ...]:

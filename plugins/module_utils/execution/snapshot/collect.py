@@ -8,8 +8,8 @@ machine versions, and the processes of a node only where their machine version c
 another node, or a guest has a VNC clipboard. A local storage with cloud-init drives, or with hook scripts, is 1 more
 for each node, and so is one with unused disks or disks of stopped or HA guests, for their nodes. A guest with snapshots
 costs 1 more, and 1 for each snapshot. Nodes and guests alone are 1 request. Ceph is 7 more where the nodes run it.
-See also :mod:`networks`, :mod:`replicas`, :mod:`usage`, :mod:`layouts`, :mod:`pool_health`, :mod:`failures` and
-``FEW_GUESTS``.
+A storage with inserted ISOs is 1 more for the nodes of their VMs. See also :mod:`networks`, :mod:`mappings`,
+:mod:`replicas`, :mod:`usage`, :mod:`layouts`, :mod:`pool_health`, :mod:`failures` and ``FEW_GUESTS``.
 
 A guest that moves while it is being read is looked up again, once; one that vanishes is left out.
 """
@@ -39,6 +39,7 @@ from .discs import DiscReading
 from .guests import GuestReading
 from .history import HistoryReading
 from .layouts import LayoutReading
+from .mappings import MappingReading
 from .networks import with_network_evidence
 from .nodes import NodeReading
 from .offsite import offsite_places_with_moves
@@ -53,6 +54,11 @@ FREE = frozenset({"nodes", "guests"})
 
 EVERYTHING = frozenset(PARTS) - {"history", "ceph"}
 """The parts of a snapshot that are needed to judge moves."""
+
+FOR_SHUTDOWNS = frozenset(
+    {"nodes", "guests", "guest_configs", "node_facts", "storages", "network", "mappings", "ha", "options"}
+)
+"""The parts of a snapshot that are needed to judge the shutdown of a guest that stays on its node."""
 
 FEW_GUESTS = 200
 """The number of guests up to which the pending changes of running containers are worth a second request for each."""
@@ -108,17 +114,21 @@ def collect_snapshot(session: Session, wanted: SnapshotParts, seen: Resources | 
             unknown = reader.unknown
     kept = {name for part in wanted.parts for name in PARTS[part]}
     unknown = sorted(set(unknown), key=lambda item: (item.part, item.node or "", item.vmid or 0, item.why))
+    agents = AgentAddresses(session, seen.guests)
     state = ClusterState(
         parts=tuple(part for part in PARTS if part in wanted.parts),
         encrypted=partial(is_encrypted, session),
         locked_by=partial(locked_by, session),
-        agent_addresses=AgentAddresses(session, seen.guests),
+        agent_addresses=agents,
+        agent_answers=agents.answers,
         all_guests=len(chosen) == len(seen.guests),
         unknown=tuple(unknown),
         **{name: value for name, value in fields.items() if name in kept},
     )
     if wanted.parts >= EVERYTHING:
         state = with_network_evidence(session, state, guests=seen.guests)
+    elif wanted.parts >= FOR_SHUTDOWNS:
+        state = with_network_evidence(session, state, networks=(), guests=seen.guests)
     if wanted.replicas and wanted.parts >= EVERYTHING:
         return with_evidence_for_plans(session, state, fields["rights"])
     return state
@@ -162,6 +172,12 @@ def _read_fields(
         if verifies_volumes and guest.vmid in configs.found:
             # The list of guests may still show one as running that the HA manager has just failed to start.
             volumes.verify(configs.found[guest.vmid], guest.running and not guest.managed)
+    mappings = MappingReading(reader, cluster.mappings)
+    if parts >= FOR_SHUTDOWNS:
+        later += mappings.steps(configs.found.values(), {node.name for node in asked if node.name not in reader.dead})
+    if "node_facts" in parts or wanted.space:
+        for config in configs.found.values():
+            volumes.verify_isos(config)
     later += volumes.steps(nodes.storages)
     usage = UsageReading(reader, cluster)
     layouts = LayoutReading(reader, cluster.storages)
@@ -192,6 +208,7 @@ def _read_fields(
         **fields,
         **nodes.fields(cluster, failures.found()),
         "failed_moves": failures.found(),
+        "mappings": mappings.found(),
         "rights": cluster.rights,
         "cordons": cordoned_nodes(cluster.records),
         "guests": configs.guests(),

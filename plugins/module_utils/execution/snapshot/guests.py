@@ -16,10 +16,9 @@ from ...model.cluster.resources import Guest, Resources
 from ...model.guests.guest_config import (
     GuestConfig,
     SnapshotDisk,
-    apply_pending_changes,
     parse_guest_config,
-    pending_disks,
     snapshot_disks,
+    with_pending_changes,
 )
 from ..controller import is_controller
 from ..locate import read_resources
@@ -66,13 +65,7 @@ class GuestReading:
         answer, rows = self._fetch_config(guest)
         if answer is None:
             return
-        config = parse_guest_config(guest.vmid, guest.type, guest.node, answer)
-        if pending := {row["key"]: row["pending"] for row in rows if "pending" in row}:
-            config = replace(config, pending_disks=pending_disks(config, pending))
-        deleted = ",".join(row["key"] for row in rows if row.get("delete"))
-        if pending or deleted:
-            values = apply_pending_changes(answer, pending | {"delete": deleted})
-            config = replace(config, next_start=parse_guest_config(guest.vmid, guest.type, guest.node, values))
+        config = with_pending_changes(parse_guest_config(guest.vmid, guest.type, guest.node, answer), answer, rows)
         if config.snapshot is not None:
             config = replace(config, snapshot_disks=self._read_snapshots(guest))
         if is_controller(config.name, config.nics):

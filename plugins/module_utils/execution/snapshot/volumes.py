@@ -75,12 +75,12 @@ class VolumeReading:
                 self._homes.setdefault(disk.volid, set()).add(config.node)
             elif resting and disk.attached:
                 self._at_home.setdefault(config.node, {}).setdefault(place, set()).add(disk.volid)
-        for script in (config.hookscript or "", *config.snippets.values()):
+        for script in config.scripts:
             if script.partition(":")[0] in self._local:
                 self._everywhere.setdefault((script.partition(":")[0], "snippets"), set()).add(script)
 
     def verify(self, config: GuestConfig, running: bool) -> None:
-        """Add a guest's idle local volumes and shared ISO images to those whose existence is checked.
+        """Add a guest's idle local volumes and shared scripts to those whose existence is checked.
 
         Call it only for users who see all volumes.
         """
@@ -89,9 +89,16 @@ class VolumeReading:
             if idle and disk.storage in self._local and owner_of(disk.volid) == config.vmid:
                 place = (disk.storage or "", DISK_CONTENT[config.type])
                 self._idle.setdefault(config.node, {}).setdefault(place, set()).add(disk.volid)
-        for disk in config.disks:
-            shared = disk.storage in self._defined and disk.storage not in self._local
-            if shared and disk.format == "iso" and disk.volid.count("/") == 1:
+        for script in config.scripts:
+            storage = script.partition(":")[0]
+            if storage in self._defined and storage not in self._local and script.count("/") == 1:
+                self._idle.setdefault(config.node, {}).setdefault((storage, "snippets"), set()).add(script)
+
+    def verify_isos(self, config: GuestConfig) -> None:
+        """Add the ISOs in a VM's drives to those volumes. Whoever sees a storage sees its ISOs, except in folders."""
+        for disk in (*config.disks, *config.pending_disks):
+            is_listed = disk.volid.startswith(f"{disk.storage}:iso/") and disk.volid.count("/") == 1
+            if is_listed and disk.storage in self._defined and disk.format in ("iso", "img"):
                 self._idle.setdefault(config.node, {}).setdefault((disk.storage or "", "iso"), set()).add(disk.volid)
 
     def verified(self, config: GuestConfig) -> GuestConfig:
@@ -104,6 +111,8 @@ class VolumeReading:
             absent = tuple(disk.volid for disk in config.all_disks if (config.node, disk.volid) in self._absent)
             if absent:
                 config = replace(config, absent=absent)
+            if files := tuple(script for script in config.scripts if (config.node, script) in self._absent):
+                config = replace(config, absent_files=files)
         return config
 
     @property

@@ -26,7 +26,6 @@ from ...checks.disks import SNAPSHOTS_STAY
 from ...checks.finding import Finding
 from ...checks.judge import judge_disks
 from ...checks.locks import lock_remedy
-from ...checks.node_dependencies import stops_controller_finding
 from ...common.grouped import group_by_key
 from ...common.ignoring import log_ignored
 from ...common.spelling import suggest_name
@@ -40,7 +39,6 @@ from ...model.storage.storages import accepted_disk_content
 from ...planning.placement.options import Options
 from ...work.claims import Claim, Claims
 from ..changes import refuse_blocking
-from ..controller import is_controller
 from ..locate import find_guest, read_resources
 from ..move.admission import wait_if_space_is_unsure, waiting_if_others_block
 from ..move.prepare import add_unmoved_guest_details
@@ -55,8 +53,8 @@ from .inventory import StorageReading
 from .old_disks import require_sources_unneeded
 from .orphans import Orphans, find_orphans
 from .request import DiskRequest, wanted_disks
-from .servers import judge_shutdown
 from .shutdown import keys_that_need_shutdown, plan_pending_restart, plan_shutdown, with_offer_to_stop
+from .shutdown_checks import judge_shutdown_for_disks
 from .snapshot_ids import plan_rewrite
 from .work import DiskStep, DiskWork
 
@@ -162,23 +160,21 @@ def _decide(
         _require_volumes_on_target(session, work)
     plan_shutdown(session, work, config, history)
     if work.phase == "stop" or work.stops_later:
-        decision.findings += _judge_shutdown(session, work, config)
+        decision.findings += _judge_shutdown(session, work)
     return decision
 
 
-def _judge_shutdown(session: Session, work: DiskWork, config: GuestConfig) -> list[Finding]:
-    """Return what the shutdown of a running guest does to others.
+def _judge_shutdown(session: Session, work: DiskWork) -> list[Finding]:
+    """Return the findings about the shutdown of a running guest, unless that has begun.
 
-    :raises Blocked: it takes a storage from running guests, and that was not accepted.
+    :raises Blocked: one of them blocks, and was not accepted.
     """
     guest, request = work.guest, work.request
-    findings = []
-    if request.preflight != "skip" and work.power_task is None:
-        findings = judge_shutdown(session, guest, config)
-        what = f"Disks of {guest.label} cannot move to {request.storage}"
-        refuse_blocking(what, findings, request.accept, request.preflight)
-    if is_controller(config.name, config.nics):
-        findings.append(replace(stops_controller_finding(guest.label), guest=guest.vmid))
+    if request.preflight == "skip" or work.power_task is not None:
+        return []
+    findings = judge_shutdown_for_disks(session, guest, int(request.stop_timeout))
+    what = f"Disks of {guest.label} cannot move to {request.storage}"
+    refuse_blocking(what, findings, request.accept, request.preflight)
     return findings
 
 

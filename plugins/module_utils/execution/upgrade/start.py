@@ -35,7 +35,6 @@ from ...planning.upgrade.window import WindowForecast
 from ...work.report import format_warning
 from ...work.stores import FileStore
 from ...work.user_cfg import MONITOR
-from ..controller import controller_warnings
 from ..guest.debts import review
 from ..guest.stopped import start_left_off
 from ..locate import find_node
@@ -252,7 +251,8 @@ def _make_plan(
     if earlier is not None and away:
         wait_for_moves(task, away)
     may_move = earlier is not None or choices.restart_only or bool(away) or not _is_up_to_date(needs)
-    state = collect_snapshot(task.session, SnapshotParts(EVERYTHING | {"history", "ceph"}, thin_metadata=may_move))
+    parts = SnapshotParts(EVERYTHING | {"history", "ceph"}, thin_metadata=may_move, all_pending=may_move)
+    state = collect_snapshot(task.session, parts)
     require_complete_snapshot(state)
     if may_move:
         state = with_link_speeds(task.session, state)
@@ -263,6 +263,7 @@ def _make_plan(
     wanted = _needs_for_planner(task, earlier, state, needs)
     done = earlier.nodes_at(NodeStep.DONE) if earlier else []
     policy = replace(task.policy(choices, wanted), canary=not done, failing=failing_now(task, state.guests))
+    policy = replace(policy, major=choices.major, own_restart="restart" in task.request.hooks)
     policy = policy.with_debts(away, debts.changes)
     if earlier is None and task.request.audit != "never":
         _audit(task, state, policy)
@@ -286,7 +287,7 @@ def _make_plan(
             " download.",
             "yellow",
         )
-    for text in (*controller_warnings(new_plan), *terraform_warnings(new_plan, state, policy.judge.placement)):
+    for text in terraform_warnings(new_plan, state, policy.judge.placement):
         task.report.say(text, "yellow")
     for found in flooding_findings(new_plan, new_plan.moves, state, policy.judge):
         task.report.say(f"Warning: {format_warning(found.as_dict())}", "yellow")

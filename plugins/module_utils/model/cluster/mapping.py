@@ -5,12 +5,15 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from ...common.codec import from_api_row
-from ...common.names import MappingName, NodeName, Path
+from ...common.names import MappingName, NodeName, Path, Sentence
 from ...common.propstring import parse_bool, parse_properties
+
+MAPPING_KINDS = {"hostpci": "pci", "usb": "usb", "virtiofs": "dir"}
+"""The kind of mapping for each kind of device."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,12 +31,14 @@ class ResourceMapping:
 
     :ivar kind: ``pci``, ``usb`` or ``dir``.
     :ivar live: whether the mapping is for a PCI device whose state can be migrated.
+    :ivar errors: why a node's entry does not fit its hardware, by node. It is only read for mappings that are in use.
     """
 
     kind: str
     name: MappingName
     devices: tuple[MappedDevice, ...] = ()
     live: bool = False
+    errors: Mapping[NodeName, Sentence] = field(default_factory=dict)
 
     def on(self, node: str) -> bool:
         """Return whether the mapping has an entry for this node."""
@@ -47,3 +52,11 @@ def parse_resource_mapping(kind: str, row: Mapping[str, Any]) -> ResourceMapping
     return ResourceMapping(
         kind, name=str(row["id"]), devices=tuple(devices), live=parse_bool(row.get("live-migration-capable"))
     )
+
+
+def parse_mapping_error(row: Mapping[str, Any]) -> str:
+    """Return the first error in a row that was read with ``check-node``; empty if there is none."""
+    for check in row.get("checks") or row.get("errors") or ():
+        if check.get("severity") == "error":
+            return str(check.get("message", "")).removeprefix("Invalid configuration: ").strip()
+    return ""

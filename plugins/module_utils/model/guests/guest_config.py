@@ -5,7 +5,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -147,6 +147,30 @@ def pending_disks(config: GuestConfig, pending: Mapping[str, Any]) -> tuple[Disk
     return tuple(disk for disk in disks if not (disk.empty or disk.volid in current or _NEW.fullmatch(disk.volid)))
 
 
+def with_pending_changes(
+    config: GuestConfig, current: Mapping[str, Any], rows: Sequence[Mapping[str, Any]]
+) -> GuestConfig:
+    """Return the configuration with what is known of its pending changes.
+
+    :param current: the values that ``config`` was parsed from.
+    :param rows: the rows of ``GET …/pending``.
+    """
+    changed = {row["key"]: row["pending"] for row in rows if "pending" in row}
+    deleted = [row["key"] for row in rows if row.get("delete")]
+    if not changed and not deleted:
+        return config
+    values = apply_pending_changes(current, changed | {"delete": ",".join(deleted)})
+    drives = parse_guest_config(config.vmid, config.type, config.node, changed).disks
+    removed = {*deleted, *(disk.key for disk in drives if disk.empty)}
+    return replace(
+        config,
+        next_start=parse_guest_config(config.vmid, config.type, config.node, values),
+        pending_disks=pending_disks(config, changed),
+        pending_keys=tuple(sorted({*changed, *deleted}, key=natural_sort_key)),
+        pending_removals=tuple(sorted(removed, key=natural_sort_key)),
+    )
+
+
 def apply_pending_changes(current: Mapping[str, Any], pending: Mapping[str, Any]) -> dict[str, Any]:
     """Return a guest's configuration with its pending changes applied, except those of disks.
 
@@ -220,6 +244,9 @@ class GuestConfig:
         could give a MAC address away.
     :ivar boot_order: the keys of the devices from which a VM tries to boot.
     :ivar discs_in_use: the drives whose disc the VM may be using; only read where a disc may keep it on its node.
+    :ivar pending_keys: the keys that have a pending change.
+    :ivar pending_removals: those of them that are deleted, or are drives that are emptied.
+    :ivar absent_files: its hook script and snippets on shared storage that were looked for, and are not there.
     """
 
     vmid: int
@@ -273,10 +300,58 @@ class GuestConfig:
     addresses: tuple[Address, ...] = ()
     boot_order: tuple[str, ...] = ()
     discs_in_use: tuple[str, ...] = ()
+    pending_keys: tuple[str, ...] = ()
+    pending_removals: tuple[str, ...] = ()
+    absent_files: tuple[VolumeId, ...] = ()
 
     @property
     def identity(self) -> Identity:
         return parse_marks(self.marks, name=self.name)
+
+    @property
+    def after_restart(self) -> GuestConfig:
+        """The configuration with which the guest boots next: its pending changes are applied, also those of disks."""
+        if self.next_start is None:
+            return self
+        return replace(
+            self.next_start,
+            node=self.node,
+            disks=self._disks_after_restart(),
+            identified=self.identified,
+            snapshot_disks=self.snapshot_disks,
+            absent=self.absent,
+            absent_files=self.absent_files,
+            controller=self.controller,
+            pending_disks=self.pending_disks,
+            pending_keys=self.pending_keys,
+            used=self.used,
+            listed_sizes=self.listed_sizes,
+            discs_in_use=self.discs_in_use,
+        )
+
+    def _disks_after_restart(self) -> tuple[Disk, ...]:
+        """Return the disks with the pending ones attached. A volume that is replaced or removed becomes unused."""
+        leaving = {*self.pending_removals, *(disk.key for disk in self.pending_disks)}
+        found = []
+        for disk in self.disks:
+            # A container's changes are applied at its start, so its migration still meets the old bind mount.
+            if disk.key not in leaving or disk.kind is DiskKind.BIND:
+                found.append(disk)
+            elif disk.storage is not None and disk.attached and disk.kind is not DiskKind.CLOUDINIT:
+                found.append(replace(disk, kind=DiskKind.UNUSED))
+        return (*self.pending_disks, *found)
+
+    @property
+    def scripts(self) -> tuple[str, ...]:
+        """The hook script and the cloud-init snippets, also those that only pending changes name."""
+        own = (self.hookscript, *self.snippets.values())
+        pending = self.next_start.scripts if self.next_start is not None else ()
+        return tuple(dict.fromkeys(volid for volid in (*own, *pending) if volid))
+
+    @property
+    def has_cloudinit(self) -> bool:
+        """Whether the VM has a cloud-init drive. Without one, a start reads no snippet."""
+        return any(disk.kind is DiskKind.CLOUDINIT for disk in self.disks)
 
     @property
     def all_disks(self) -> tuple[Disk, ...]:

@@ -12,6 +12,9 @@ from ...common.grouped import group_by_key
 from ...common.propstring import parse_properties
 from ..cluster.resources import Guest
 
+STOP_TIMEOUT_S = 180
+"""Seconds that a shutdown may take, unless ``stop_timeout`` says otherwise."""
+
 
 @dataclass(frozen=True, slots=True)
 class Startup:
@@ -31,6 +34,14 @@ def parse_startup(value: str | None) -> Startup:
     """Read a value such as ``order=1,up=120,down=60``."""
     numbers = {name: int(text) for name, text in parse_properties(value or "", "order").items() if text.isdecimal()}
     return Startup(numbers.get("order", math.inf), up_s=numbers.get("up", 0), down_s=numbers.get("down", 0))
+
+
+def shutdown_limit_s(startup: Startup, stop_timeout: int, restart_timeout: int | None = None) -> int:
+    """Return the seconds that a guest may take to shut down. Its own setting can only give it more.
+
+    :param restart_timeout: the limit that the user has set for restart migrations, if this is one.
+    """
+    return restart_timeout or max(stop_timeout, startup.down_s)
 
 
 def start_groups(guests: Iterable[Guest], startup_of: Callable[[Guest], Startup]) -> list[list[Guest]]:

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import enum
 from collections.abc import Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from functools import cached_property
 
 from ..cluster.resources import Guest, Node
@@ -21,7 +21,8 @@ from ..replication.jobs import ReplicationJob
 from ..state import ClusterState, Load
 from ..storage.disk import DiskKind
 from .discs import discs_to_eject, without_discs
-from .predicted_precondition import local_disks
+from .predicted_precondition import local_disks, predict_precondition
+from .shutdown import GuestShutdown, Occasion, ShutdownTerms
 from .volume_transfer import VolumeTransfer, volume_transfers
 
 
@@ -70,6 +71,7 @@ class MoveFacts:
     :ivar bwlimit: the requested bandwidth limit in KiB/s; 0 for no limit.
     :ivar following: guests that are kept together with this one, and that the same work will bring to the target.
     :ivar eject: whether discs that the target lacks are taken out first.
+    :ivar homeward: whether the target is the node from which the same work has taken the guest.
     """
 
     guest: Guest
@@ -90,6 +92,36 @@ class MoveFacts:
     placement: Placement = field(default_factory=Placement)
     following: frozenset[int] = frozenset()
     eject: bool = False
+    homeward: bool = False
+    terms: ShutdownTerms = field(default_factory=ShutdownTerms)
+
+    @classmethod
+    def for_start(cls, shutdown: GuestShutdown, node: Node) -> MoveFacts:
+        """Return the facts for judging the next start of a guest on a node, which may be its own."""
+        guest, state = shutdown.guest, shutdown.state
+        return cls(
+            guest=guest,
+            target=node,
+            mode=Mode.RESTART,
+            precondition=predict_precondition(state, guest, shutdown.config),
+            ha=state.ha if shutdown.managed else None,
+            replication=state.jobs_of(guest.vmid),
+            state=state,
+        )
+
+    @property
+    def shutdown(self) -> GuestShutdown | None:
+        """The shutdown that is part of the move; None if there is none."""
+        if self.mode is not Mode.RESTART:
+            return None
+        return GuestShutdown(self.guest, self.state, Occasion.MIGRATION, managed=self.managed, terms=self.terms)
+
+    @cached_property
+    def device_precondition(self) -> Precondition:
+        """The precondition by which devices are judged. Proxmox VE's own does not know of pending ones."""
+        if self.restarts_vm and self.config is not None and self.config.pending_keys:
+            return predict_precondition(self.state, self.guest, self.config)
+        return self.precondition
 
     @property
     def local_disks(self) -> tuple[LocalDisk, ...]:
@@ -127,8 +159,8 @@ class MoveFacts:
         config = self.state.config(self.guest.vmid)
         if config is None:
             return None
-        if self.restarts_vm and (pending := config.next_start) is not None:
-            config = replace(config, cpu=pending.cpu, machine=pending.machine, nics=pending.nics)
+        if self.mode is Mode.RESTART:
+            config = config.after_restart
         return without_discs(config, self.discs)
 
     @cached_property

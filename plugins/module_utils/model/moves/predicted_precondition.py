@@ -7,7 +7,7 @@ See docs/proxmox-ve.md §1.1.
 
 from __future__ import annotations
 
-from ..cluster.mapping import ResourceMapping
+from ..cluster.mapping import MAPPING_KINDS, ResourceMapping
 from ..cluster.resources import Guest
 from ..guests.guest_config import GuestConfig
 from ..guests.precondition import Hindrance, LocalDisk, Precondition
@@ -16,12 +16,13 @@ from ..software.version import Machine
 from ..state import ClusterState
 from ..storage.disk import DiskKind
 
-_MAPPING_KINDS = {"hostpci": "pci", "usb": "usb", "virtiofs": "dir"}
 
+def predict_precondition(state: ClusterState, guest: Guest, config: GuestConfig | None = None) -> Precondition:
+    """Return what ``GET …/migrate`` would answer. What the snapshot lacks is left out, not guessed.
 
-def predict_precondition(state: ClusterState, guest: Guest) -> Precondition:
-    """Return what ``GET …/migrate`` would answer. What the snapshot lacks is left out, not guessed."""
-    config = state.config(guest.vmid)
+    :param config: the configuration to assume instead of the current one.
+    """
+    config = config or state.config(guest.vmid)
     if config is None:
         return Precondition(guest.running, dependents=_dependents(state, guest))
     blocking = _blocking_ha_resources(state, guest)
@@ -68,7 +69,7 @@ def _mapping_lacks_node(state: ClusterState, key: str, mapping: ResourceMapping 
     """Return whether a mapping has no entry for a node. One that the user may not see can have one."""
     if mapping is not None:
         return not mapping.on(node)
-    return state.knows(f"mappings.{_MAPPING_KINDS[key.rstrip('0123456789')]}")
+    return state.knows(f"mappings.{MAPPING_KINDS[key.rstrip('0123456789')]}")
 
 
 def _is_ignored(state: ClusterState, sid: str) -> bool:
@@ -80,9 +81,9 @@ def _is_ignored(state: ClusterState, sid: str) -> bool:
 def _device_mappings(state: ClusterState, config: GuestConfig) -> dict[str, tuple[str, ResourceMapping | None]]:
     """Return the name and, if known, the definition of each device's mapping, by device key."""
     return {
-        device.key: (device.mapping, state.mapping(_MAPPING_KINDS[device.kind], device.mapping))
+        device.key: (device.mapping, state.mapping(MAPPING_KINDS[device.kind], device.mapping))
         for device in config.devices
-        if device.mapping is not None and device.kind in _MAPPING_KINDS
+        if device.mapping is not None and device.kind in MAPPING_KINDS
     }
 
 

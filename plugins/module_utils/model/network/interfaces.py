@@ -33,6 +33,7 @@ class Interface:
     :ivar ports: the ports of a bridge, or the links of a bond. The API does not know their speed.
     :ivar vids: VLANs that a VLAN-aware bridge carries, as ranges; empty when the node does not say.
     :ivar dynamic: whether the interface gets addresses that the configuration does not show (DHCP).
+    :ivar gateways: the default gateways that are configured on the interface.
     """
 
     name: BridgeName
@@ -46,6 +47,7 @@ class Interface:
     vlan_aware: bool = False
     vids: tuple[tuple[int, int], ...] = ()
     dynamic: bool = False
+    gateways: tuple[Address, ...] = ()
 
     def carries(self, first: int, last: int) -> bool:
         """Return whether the bridge carries a range of VLANs; true if the node does not list its VLANs."""
@@ -183,6 +185,7 @@ def _parse_interface(row: Mapping[str, Any]) -> Interface:
         vlan_aware=parse_bool(row.get("bridge_vlan_aware")),
         vids=parse_ranges(row.get("bridge_vids")),
         dynamic=bool({row.get("method"), row.get("method6")} & {"dhcp", "auto"}),
+        gateways=tuple(str(row[key]) for key in ("gateway", "gateway6") if row.get(key)),
     )
 
 

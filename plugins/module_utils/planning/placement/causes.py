@@ -42,8 +42,10 @@ _TIES = frozenset(
         devices.FORCED,
         devices.PASSTHROUGH,
         devices.VIRTIOFS,
+        devices.VIRTIOFS_DATA,
         formats.SOURCE_TYPE,
         media.LOCAL_MEDIA,
+        node_dependencies.SETTING,
         storage.LOCAL_DISK,
         storage.LOCAL_PATH,
         volumes.ALIASED,
@@ -60,6 +62,7 @@ _DEMANDS = frozenset(
         cpu.FLAGS,
         cpu.HOST,
         cpu.VENDOR,
+        devices.INVALID,
         devices.MAPPING,
         devices.TAKEN,
         disk_size.SIZE,
@@ -71,6 +74,7 @@ _DEMANDS = frozenset(
         storage.NOT_ON_TARGET,
         node_dependencies.AFFINITY,
         node_dependencies.HOOKSCRIPT,
+        node_dependencies.SNIPPET,
     )
 ) | {"ha-partner", ONLY_NODE}
 """The IDs of the findings about what a guest or its rules ask of a target, and a healthy node may lack."""

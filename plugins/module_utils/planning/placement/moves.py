@@ -109,6 +109,8 @@ class MoveBuilder:
             bwlimit=self.options.bwlimit,
             placement=self.options.placement,
             eject=eject,
+            homeward=self.options.homes.get(guest.vmid) == target.name,
+            terms=self.options.terms,
         )
 
     def judge(self, facts: MoveFacts) -> JudgedMove:

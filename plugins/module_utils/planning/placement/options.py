@@ -13,6 +13,7 @@ from ...checks.finding import Finding, Severity
 from ...common.errors import Invalid
 from ...model.cluster.thresholds import Thresholds
 from ...model.guests.placement import Placement
+from ...model.moves.shutdown import ShutdownTerms
 from ...model.moves.storage_map import storage_map_for
 from ...model.records.guest_changes import GuestChanges
 from ...model.software.old_code import OldCode
@@ -44,6 +45,7 @@ class Options:
     old_code: Mapping[str, OldCode] = field(default_factory=dict)
     homes: Mapping[int, str] = field(default_factory=dict)
     changes: Mapping[int, GuestChanges] = field(default_factory=dict)
+    terms: ShutdownTerms = field(default_factory=ShutdownTerms)
 
     def changes_to_undo(self, vmid: int, target: str) -> GuestChanges:
         """Return what was changed about a guest if the target is its home; otherwise nothing."""

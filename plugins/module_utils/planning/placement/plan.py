@@ -23,7 +23,7 @@ from ...model.moves.move import Mode
 from ...model.software.installation import Software
 from ...model.state import ClusterState
 
-VERSION = 5
+VERSION = 6
 """The version of the format. It grows with each change of the fields.
 
 Earlier versions lack only fields that have defaults; see also ``compat/plans.py``.
@@ -95,6 +95,8 @@ class Move:
     :ivar why_restart: why a VM does not move live.
     :ivar outage: the seconds for which the guest is off.
     :ivar alone: whether no other move shares the links of its nodes, because the guest is off while it is copied.
+    :ivar pending: the keys of the pending changes that its restart applies.
+    :ivar killed_after: the seconds after which HA kills the guest if it has not shut down; 0 if HA does not.
     :ivar reason: why this target was chosen. It is for the trace, and is not saved.
     """
 
@@ -128,6 +130,8 @@ class Move:
     why_restart: str = ""
     outage: float = 0.0
     alone: bool = False
+    pending: tuple[str, ...] = ()
+    killed_after: int = 0
     reason: str = field(default="", compare=False, metadata=UNSAVED)
 
     @property
@@ -150,6 +154,9 @@ class Stay:
     :ivar findings: the IDs of the findings that keep the guest from moving; none when it may stay.
     :ivar remedy: advice for the user.
     :ivar outage: the seconds for which an upgrade keeps the guest off. After a drain, the user decides that.
+    :ivar pending: the keys of the pending changes that its shutdown applies.
+    :ivar killed_after: the seconds after which HA kills the guest if it has not shut down; 0 if HA does not.
+    :ivar warning_texts: problem and remedy by the ID of each finding about its shutdown that does not block.
     """
 
     step: int
@@ -161,6 +168,9 @@ class Stay:
     findings: tuple[str, ...] = ()
     remedy: str = ""
     outage: float = 0.0
+    pending: tuple[str, ...] = ()
+    killed_after: int = 0
+    warning_texts: Mapping[str, str] = field(default_factory=dict)
 
     @classmethod
     def of(cls, guest: Guest, step: int, why: str) -> Stay:

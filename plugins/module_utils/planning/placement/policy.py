@@ -52,6 +52,8 @@ class Policy:
         leave.
     :ivar absences: for each node that an upgrade has yet to restart, the seconds for which guests that stay are off.
     :ivar returning: whether an upgrade brings its guests home.
+    :ivar plain_reboot: whether the nodes that are emptied get an ordinary reboot: for no major release, and without the
+        user's own hook. With ``pinned=auto``, they then shut down the guests that stay by themselves.
     """
 
     judge: Options = field(default_factory=Options)
@@ -67,6 +69,7 @@ class Policy:
     relax_ha_rules: bool = False
     absences: Mapping[str, float] = field(default_factory=dict)
     returning: bool = False
+    plain_reboot: bool = False
 
     def with_debts(self: _Policy, homes: Mapping[int, str], changes: Iterable[GuestChanges]) -> _Policy:
         """Return the policy for work that has taken guests from these homes, and changed these things about them."""

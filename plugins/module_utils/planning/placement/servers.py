@@ -1,20 +1,20 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The storages that a plan takes from running guests, by switching off the guest or node that serves them."""
+"""The storages that a plan takes from running guests, by switching off the node that serves them."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
 from ...checks.finding import Finding, Severity
-from ...checks.storage_servers import check_guest_shutdown, check_node_restart
+from ...checks.storage_servers import check_node_restart
 from ...common.grouped import group_by_key
 from ...model.state import ClusterState
 from .plan import Fate, Stay, Step, StepKind
 
 
 def check_servers_of_plan(state: ClusterState, steps: Iterable[Step], stays: Iterable[Stay]) -> Iterator[Finding]:
-    """Report the servers of storages that the steps switch off. Moves with a restart have their own check.
+    """Report the nodes that serve storages, and that the steps switch off. Guests are judged with their shutdown.
 
     A drain does not restart its node, so that is only a warning.
     """
@@ -23,8 +23,6 @@ def check_servers_of_plan(state: ClusterState, steps: Iterable[Step], stays: Ite
         if step.skipped:
             continue
         off = stopped.get(step.number, [])
-        for guest in filter(None, map(state.guest, off)):
-            yield from check_guest_shutdown(state, guest, off=off)
         if step.kind is StepKind.UPGRADE:
             yield from check_node_restart(state, step.node, off)
         elif step.kind is StepKind.DRAIN:

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import chain
 
+from ...checks.restarts import HA_LIMIT
 from ...common.grouped import group_by_key
 from ...model.moves.move import Mode, MoveFacts
 from ...model.moves.storage_map import is_same_pool
@@ -16,6 +17,7 @@ from .estimate import HA_OVERHEAD, Estimate, Rates, estimate_move
 from .placed import PlacedGuest
 from .plan import How, Move, ParallelLimits
 from .schedule import Gate, Job, schedule
+from .shutdowns import ha_limit_s, pending_keys
 
 _HA_LEAD = 2 / 3
 """The share of the HA manager's overhead that comes before the copying: it takes most of its time to begin."""
@@ -150,6 +152,7 @@ def schedule_moves(
         facts, guest = item.judged.facts, item.guest
         blocking = item.judged.blocking
         warnings = {found.id: found for found in item.judged.findings if found not in blocking}
+        warnings.pop(HA_LIMIT.id, None)
         texts = {name: warnings[name].with_remedy for name in sorted(warnings.keys() - explained)}
         explained.update(texts)
         begins, ends = (round(moment, 3) for moment in slots[guest.vmid])
@@ -184,6 +187,8 @@ def schedule_moves(
             why_restart=item.not_live[0].message if item.not_live else "",
             outage=round(ends - begins, 3) if facts.mode is Mode.RESTART else 0.0,
             alone=guest.vmid in alone,
+            pending=pending_keys(item.judged.findings),
+            killed_after=ha_limit_s(item.judged.findings, item.how),
             reason=item.reason,
         )
 

@@ -9,12 +9,14 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from itertools import chain, islice
 
+from ...checks.lifelines import CONSENTS
 from ...model.cluster.condition import Condition
 from ...model.cluster.resources import Guest, Node
 from ...model.guests.placement import Placement
 from ...model.moves.move import Mode, MoveFacts
 from ...model.software.release import Version
 from ...model.state import ClusterState
+from ...model.verdicts.lifelines import is_lifeline
 from ...model.verdicts.protection import lost_by_move, moves_can_lose_backups
 from .affinity import Affinity, is_running
 from .budgets import budgets_of
@@ -144,8 +146,13 @@ class TargetSearch:
             return
         rates = Rates.of(self.state, self.policy.judge.thresholds)
         budgets = budgets_of(self.state.guests, self.policy.max_down, self.policy.failing)
-        for item in sorted(filter(self._moves_alone, restarting), key=lambda item: -sum(item.need.disks.values())):
-            reason = reason_to_stay(item, self.policy, rates)
+        by_maintenance = {item.guest.node for item in self.placed.values() if item.how is How.MAINTENANCE}
+
+        def urgency(item: PlacedGuest) -> tuple[bool, int]:
+            return not is_lifeline(self.state, item.guest), -sum(item.need.disks.values())
+
+        for item in sorted(filter(self._moves_alone, restarting), key=urgency):
+            reason = reason_to_stay(item, self.policy, rates, by_maintenance)
             down = [item.guest.vmid, *(vmid for vmid, held in self.held.items() if is_running(held.guest))]
             if reason is not None and not any(budget.excess(down) for budget in budgets):
                 self._undo_placement(item.guest.vmid)
@@ -492,6 +499,9 @@ class TargetSearch:
                 return None
             judged = self.movers.judge(facts)
             blocking = list(judged.blocking)
+            if guest.node in self.sources:
+                # No other target would help, and staying shuts the guest down too. The plan as a whole is refused.
+                blocking = [item for item in blocking if item.id not in CONSENTS]
             if how is How.MAINTENANCE:
                 # A rule that prefers the source does not count once the source is in maintenance mode.
                 blocking = [item for item in blocking if item.evidence.get("cause") != "node-affinity"]

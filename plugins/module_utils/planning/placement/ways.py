@@ -5,16 +5,19 @@
 from __future__ import annotations
 
 import enum
+from collections.abc import Collection
 
 from ...checks import cpu
 from ...checks.finding import Finding, block
 from ...checks.pinned import STAYING_IS_SHORTER
 from ...common.quantity import format_duration
 from ...model.moves.move import Mode
+from ...model.verdicts.lifelines import is_lifeline
 from .estimate import Rates, estimate_move
 from .placed import PlacedGuest
 from .plan import How
 from .policy import Policy
+from .shutdowns import is_reboot_possible
 
 _MARGIN = 1.25
 """By how much the move of a container must be longer than staying. Away, it does not depend on the node's return."""
@@ -31,14 +34,20 @@ class Means(enum.IntEnum):
     RESTART = 2
 
 
-def reason_to_stay(item: PlacedGuest, policy: Policy, rates: Rates) -> Finding | None:
-    """Return why an upgrade keeps a guest on its node that could move with a restart; None if it moves."""
+def reason_to_stay(item: PlacedGuest, policy: Policy, rates: Rates, by_maintenance: Collection[str]) -> Finding | None:
+    """Return why an upgrade keeps a guest on its node that could move with a restart; None if it moves.
+
+    :param by_maintenance: the nodes from which maintenance mode moves guests.
+    """
     guest, facts = item.guest, item.judged.facts
     staying_s = policy.absences.get(guest.node)
     if facts.mode is not Mode.RESTART or item.how is not How.REQUEST or not staying_s:
         return None
-    if facts.config is not None and facts.config.controller:
-        return None
+    if is_lifeline(facts.state, guest):
+        if not is_reboot_possible(facts.state, policy, guest, by_maintenance):
+            return None
+        why = "this run depends on it, and it cannot migrate live, so it reboots with its node"
+        return block(STAYING_IS_SHORTER, why, "use a VM that can migrate live")
     home = policy.judge.homes.get(guest.vmid, guest.node)
     has_to_return = policy.returning or guest.vmid in policy.judge.placement.home
     if has_to_return and item.target == home:

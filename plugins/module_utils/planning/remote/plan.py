@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 from ...checks import network
 from ...checks.effects import GUEST_ENTERS_CLUSTER, GUEST_LEAVES_CLUSTER
 from ...checks.finding import Finding, Severity
+from ...checks.judge import judge_shutdown
 from ...checks.remote import judge_guest, judge_node
 from ...model.cluster.resources import Guest, Node
 from ...model.cluster.running import RunningVm
@@ -109,6 +110,7 @@ class RemotePlanner:
         )
         guest_findings = [
             *GUEST_LEAVES_CLUSTER.judge(leaving),
+            *judge_shutdown(leaving.shutdown),
             *judge_guest(item, self.source, self.target),
         ]
         move = replace(

@@ -12,19 +12,26 @@ from dataclasses import dataclass, field, replace
 
 from ...checks.disks import REPLICATION
 from ...checks.finding import Finding, Severity
-from ...checks.judge import judge_disks
+from ...checks.judge import judge_disks, judge_shutdown
+from ...checks.lifelines import CONSENTS
+from ...checks.rebalancing import REBALANCE
 from ...checks.receiving_pool import is_unhealthy, usable_bytes
-from ...checks.storage_servers import check_guest_shutdown
+from ...checks.start_again import CANNOT_START
 from ...common.errors import Invalid
 from ...common.propstring import natural_sort_key
 from ...common.quantity import format_size
 from ...model.cluster.resources import Guest
+from ...model.guests.startup import STOP_TIMEOUT_S
 from ...model.moves.disk_move import DiskMove, StoragePlace
+from ...model.moves.shutdown import GuestShutdown, Occasion, ShutdownTerms
 from ...model.state import ClusterState
 from ...model.storage.disk import Disk, DiskKind, owner_of
 from ...model.storage.storages import DISK_CONTENT, accepted_disk_content, may_be_same_volume
 from ..placement.moves import find_node
 from .content import FoundDisk, FoundVolume, Inventory, VolumeRole, classify_volumes
+
+_OF_SHUTDOWN = frozenset({*CONSENTS, CANNOT_START.id, REBALANCE.id})
+"""The IDs of the obstacles that no other target removes."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,6 +50,7 @@ class DrainOptions:
     only_nodes: frozenset[str] | None = None
     reserve: float = 5.0
     allow_stop: bool = False
+    stop_timeout: int = STOP_TIMEOUT_S
     accept: frozenset[str] = frozenset()
     exclude: frozenset[int] = frozenset()
 
@@ -389,8 +397,14 @@ class _DiskPlacer:
 
     def _judge(self, moves: Sequence[DiskMove]) -> list[Finding]:
         """Return the findings about the moves of one guest, and about the shutdown that they need."""
-        stops = any(move.restarts for move in moves)
-        return [*judge_disks(moves), *(check_guest_shutdown(self.state, moves[0].guest) if stops else ())]
+        findings = judge_disks(moves)
+        if any(move.restarts for move in moves):
+            guest, terms = moves[0].guest, ShutdownTerms(self.options.stop_timeout)
+            managed = self.state.managed(guest)
+            findings += judge_shutdown(
+                GuestShutdown(guest, self.state, Occasion.DISK_MOVE, managed=managed, terms=terms)
+            )
+        return findings
 
     def _obstacle(self, moves: Sequence[DiskMove]) -> str:
         """Return why disks of a guest cannot move to a storage; empty if they can."""
@@ -401,7 +415,8 @@ class _DiskPlacer:
             # A target that nobody named must not cost a disk its replicas.
             unasked = found.id == REPLICATION.id and not self.options.targets
             if (found.severity is Severity.BLOCK or unasked) and found.id not in self.options.accept:
-                return f"{found.message} ({found.id})"
+                remedy = f"; {found.remedy}" if found.id in _OF_SHUTDOWN else ""
+                return f"{found.message} ({found.id}){remedy}"
         need, free = _space_to_reserve(moves), self._free_bytes(target, guest.node)
         if need and need > free:
             return f"{format_size(need)} needed, {format_size(max(0, free))} free after the earlier moves"

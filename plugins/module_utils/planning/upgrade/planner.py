@@ -7,6 +7,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 
+from ...checks.lifelines import with_all_consents
 from ...checks.tasks import after_temporary_tasks
 from ...common.errors import Invalid
 from ...common.grouped import group_by_key
@@ -221,12 +222,16 @@ def _reason_to_skip(state: ClusterState, node: Node, policy: UpgradePolicy, need
     return ""
 
 
-def _cost(simulation: UpgradeSimulation) -> tuple[int, int, int, int, int, float]:
-    """Return what makes a plan worse: skipped nodes, with ``pinned=auto`` the outage, rounds, moves, bytes, time."""
+def _cost(simulation: UpgradeSimulation) -> tuple[int, bool, int, int, int, int, float]:
+    """Return what makes a plan worse, the worst first.
+
+    That is skipped nodes, refused shutdowns, with ``pinned=auto`` the outage, then rounds, moves, bytes and time.
+    """
     outage = sum(move.outage for move in simulation.moves) + sum(stay.outage for stay in simulation.stays)
     rounds = max((step.round for step in simulation.steps), default=0)
     return (
         len(simulation.left),
+        bool(simulation.policy.judge.blocking(simulation.findings)),
         round(outage / _SAME_OUTAGE_S) if simulation.policy.pinned is Pinned.AUTO else 0,
         rounds,
         len(simulation.moves),
@@ -249,6 +254,7 @@ def _build_plan(
     )
     cluster_findings = judge_cluster_scope(state, policy.judge, {node.name for node in state.nodes}, None)
     cluster_findings += check_servers_of_plan(state, simulation.steps, simulation.stays)
+    cluster_findings += with_all_consents(simulation.findings)
     problems = findings_as_sentences(policy.judge.blocking(cluster_findings))
     if policy.max_down:
         for group in rounds_of(simulation.steps):

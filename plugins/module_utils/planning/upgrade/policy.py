@@ -63,6 +63,8 @@ class UpgradePolicy(Policy):
     :ivar parallel_nodes: the most nodes of a round.
     :ivar canary: whether the first round has only one node.
     :ivar api_nodes: nodes through which the API can be reached; empty for the one that gave the snapshot.
+    :ivar major: whether nodes of Proxmox VE 8 go to 9.
+    :ivar own_restart: whether the user's own hook reboots the nodes.
     """
 
     homing: Homing = Homing.NEVER
@@ -76,6 +78,8 @@ class UpgradePolicy(Policy):
     parallel_nodes: int = 1
     canary: bool = True
     api_nodes: frozenset[str] = frozenset()
+    major: bool = False
+    own_restart: bool = False
 
     @classmethod
     def of(cls, policy: Policy) -> UpgradePolicy:
@@ -94,9 +98,18 @@ class UpgradePolicy(Policy):
         """
         needs = self.needs.get(node, NodeNeeds())
         restart = needs.boot_s + _AROUND_BOOT_S if needs.boot_s else max(_AROUND_BOOT_S, self.restart - self.install)
-        is_major = bool(before) and parse_version(needs.target_version or self.goal)[:1] > before[:1]
-        runs_on = self.pinned is Pinned.AUTO and not is_major
+        runs_on = self.pinned is Pinned.AUTO and not self.is_major(node, before)
         return restart if runs_on or not needs.upgrade else restart + self.install
+
+    def is_major(self, node: str, before: Version) -> bool:
+        """Return whether a node gets a new major release.
+
+        :param before: the node's version before its upgrade.
+        """
+        if self.major and before[:1] == (8,):
+            return True
+        after = parse_version(self.needs.get(node, NodeNeeds()).target_version or self.goal)
+        return bool(before) and after[:1] > before[:1]
 
     def version_after(self, node: str, goal: Version) -> Version:
         """Return the version of a node after its upgrade.

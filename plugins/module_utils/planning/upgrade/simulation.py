@@ -35,6 +35,7 @@ from ..placement.projection import after_moves, after_upgrade
 from ..placement.relaxing import targets_to_separate
 from ..placement.repair import Repair
 from ..placement.schedule import Gate, Job
+from ..placement.shutdowns import judge_shutdowns
 from ..placement.steps import TimedMoves, schedule_moves
 from ..placement.targets import TargetSearch
 from .homing import returns_breaking_rules
@@ -66,6 +67,8 @@ class UpgradeSimulation:
     stays: list[Stay] = field(default_factory=list)
     left: list[SkippedNode] = field(default_factory=list)
     problems: list[str] = field(default_factory=list)
+    findings: list[Finding] = field(default_factory=list)
+    """The findings about the shutdowns of the rounds."""
     homes: dict[int, str] = field(default_factory=dict)
     """The node that each guest left first, by VMID."""
     changes: tuple[GuestChanges, ...] = ()
@@ -232,12 +235,16 @@ class UpgradeSimulation:
         worse = {item.name for item in self.state.nodes} - self.safe
         later = worse - {node, *beside}
         absences = {name: self.policy.absence(name, self.known[name]) for name in worse}
+        is_major = any(self.policy.is_major(name, self.known[name]) for name in (node, *beside))
         return TargetSearch(
             self.state,
             node,
             self.affinity,
             policy=replace(
-                self._policy_with_debts(), absences=absences, returning=self.policy.homing is not Homing.NEVER
+                self._policy_with_debts(),
+                absences=absences,
+                returning=self.policy.homing is not Homing.NEVER,
+                plain_reboot=not (is_major or self.policy.own_restart),
             ),
             levels=self.known,
             worse=worse,
@@ -275,10 +282,10 @@ class UpgradeSimulation:
         held = [replace(stay, outage=absences[stay.node]) if stay.fate is Fate.STOP else stay for stay in held]
         for node, number in numbers.items():
             self.stays += placing.stays(number, node)
-        self.stays += held
         leaving = {item.guest.vmid for item in placing.held.values() if placing.has_to_leave(item.guest)}
         holding = [item for item in held if item.fate is Fate.HOLDS and item.guest in leaving]
         if holding:
+            self.stays += held
             self._skip_node(placing.source, holding[0], len(holding))
             return
         placed = placing.placed.values()
@@ -292,6 +299,9 @@ class UpgradeSimulation:
             leader = placing.placed.get(item.along or vmid, item)
             steps[vmid] = numbers.get(leader.guest.node, numbers[placing.source])
         timed = self._add_moves(placed, numbers[placing.source], steps=steps)
+        held, findings = judge_shutdowns(placing.state, placing.policy, timed.moves, held)
+        self.stays += held
+        self.findings += findings
         self._add_round(placing.sources, StepKind.UPGRADE, limited_by, timed)
         for node, number in numbers.items():
             sent = [item for item in placed if item.how is How.MAINTENANCE and steps[item.guest.vmid] == number]

@@ -1,0 +1,95 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Judges the shutdowns of a plan: those of guests that stay, and whether a restart migration would end the run."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Sequence
+from dataclasses import replace
+
+from ...checks.finding import Finding
+from ...checks.judge import judge_shutdown
+from ...checks.lifelines import CONSENTS, check_lifelines, with_all_consents
+from ...checks.restarts import HA_LIMIT, PENDING, UNPROVEN_BOOT
+from ...model.cluster.resources import Guest
+from ...model.moves.move import Mode
+from ...model.moves.shutdown import GuestShutdown, Occasion
+from ...model.state import ClusterState
+from .plan import Fate, How, Move, Stay
+from .policy import Pinned, Policy
+
+HA_OWN_LIMIT_S = 60
+"""Seconds that HA gives a container to shut down in a migration that it starts by itself."""
+OF_ANY_SHUTDOWN = frozenset({*CONSENTS, PENDING.id, HA_LIMIT.id, UNPROVEN_BOOT.id})
+"""The IDs of the findings about a restart migration that do not speak for leaving the guest where it is."""
+
+
+def judge_shutdowns(
+    state: ClusterState, policy: Policy, moves: Sequence[Move], stays: Sequence[Stay]
+) -> tuple[list[Stay], list[Finding]]:
+    """Return the stays of one round with what their shutdowns mean, and the findings.
+
+    :param state: the cluster before the round.
+    """
+    by_maintenance = {move.source for move in moves if move.how is How.MAINTENANCE}
+    findings = []
+    for move in moves:
+        guest = state.guest(move.guest)
+        if move.mode is Mode.RESTART and guest is not None and guest.running and guest.node == move.source:
+            may_stay = move.how is How.REQUEST and policy.pinned is not Pinned.AUTO
+            possible = may_stay and is_reboot_possible(state, policy, guest, by_maintenance)
+            shutdown = GuestShutdown(guest, state, Occasion.MIGRATION, managed=move.ha, reboot_possible=possible)
+            findings += [replace(found, guest=guest.vmid) for found in check_lifelines(shutdown)]
+    off = frozenset(stay.guest for stay in stays if stay.fate is Fate.STOP)
+    judged = []
+    for stay in stays:
+        guest, found = state.guest(stay.guest), []
+        if stay.guest in off and guest is not None and guest.running and guest.node == stay.node:
+            found = judge_shutdown(_shutdown_of_stayer(state, policy, guest, off, by_maintenance))
+        findings += found
+        judged.append(_with_findings(stay, found, policy) if found else stay)
+    return judged, with_all_consents(findings)
+
+
+def is_reboot_possible(state: ClusterState, policy: Policy, guest: Guest, by_maintenance: Collection[str]) -> bool:
+    """Return whether the node of a guest could shut it down as a part of its own reboot.
+
+    :param by_maintenance: the nodes that maintenance mode has to empty first. It would move an HA-managed guest too.
+    """
+    return policy.plain_reboot and not (state.managed(guest) and guest.node in by_maintenance)
+
+
+def _shutdown_of_stayer(
+    state: ClusterState, policy: Policy, guest: Guest, off: frozenset[int], by_maintenance: Collection[str]
+) -> GuestShutdown:
+    possible = is_reboot_possible(state, policy, guest, by_maintenance)
+    if possible and policy.pinned is Pinned.AUTO:
+        occasion = Occasion.REBOOT
+    else:
+        occasion = Occasion.UPGRADE if policy.absences else Occasion.DRAIN
+    return GuestShutdown(
+        guest=guest,
+        state=state,
+        occasion=occasion,
+        managed=state.managed(guest),
+        terms=policy.judge.terms,
+        together=off,
+        reboot_possible=possible,
+    )
+
+
+def _with_findings(stay: Stay, findings: Sequence[Finding], policy: Policy) -> Stay:
+    blocking = policy.judge.blocking(findings)
+    texts = {found.id: found.with_remedy for found in findings if found not in blocking and found.id != HA_LIMIT.id}
+    return replace(stay, pending=pending_keys(findings), killed_after=ha_limit_s(findings), warning_texts=texts)
+
+
+def pending_keys(findings: Iterable[Finding]) -> tuple[str, ...]:
+    """Return the pending changes that the findings about one guest name."""
+    return next((tuple(found.evidence["keys"]) for found in findings if found.id == PENDING.id), ())
+
+
+def ha_limit_s(findings: Iterable[Finding], how: How = How.REQUEST) -> int:
+    """Return the seconds after which HA kills a guest, by the findings about it; 0 if HA does not shut it down."""
+    limit: int = next((found.evidence["limit_s"] for found in findings if found.id == HA_LIMIT.id), 0)
+    return HA_OWN_LIMIT_S if limit and how is not How.REQUEST else limit
