@@ -8,10 +8,10 @@ from collections.abc import Callable
 from typing import Any
 
 from pve_lab.errors import Die
+from pve_lab.guests.resources import mapping_errors, mapping_nodes
 from pve_lab.http.params import property_format
 from pve_lab.http.router import Call, Param, opt, route
 from pve_lab.http.router import check as needs
-from pve_lab.pve.formats import parse_property_string
 from pve_lab.pve.mapping import Mapping, parse_mappings, print_mappings
 from pve_lab.pve.pmxcfs import digest
 
@@ -39,20 +39,10 @@ def _row(call: Call, kind: str, mapping: Mapping) -> dict[str, Any]:
 
 def _problems(call: Call, kind: str, mapping: Mapping, node: str) -> list[dict[str, str]]:
     """What ``check-node`` finds: no entry for the node, or a device that it does not have."""
-    entries = [parse_property_string(text) for text in mapping.entries]
-    own = [entry for entry in entries if entry.get("node") == node]
-    if not own:
+    if node not in mapping_nodes(mapping):
         return [{"severity": "warning", "message": f"No mapping for node {node}."}]
-    devices = call.cluster.nodes[node].pci if kind == "pci" else call.cluster.nodes[node].usb
-    if kind == "dir" or not devices:
-        return []
-    if kind == "pci":
-        present = {str(device.get("id")) for device in devices}
-        missing = [entry["path"] for entry in own if not any(name.startswith(entry["path"]) for name in present)]
-        return [{"severity": "error", "message": f"pci device '{path}' not found"} for path in missing]
-    present = {f"{device.get('vendid')}:{device.get('prodid')}" for device in devices}
-    missing = [entry["id"] for entry in own if entry["id"] not in present]
-    return [{"severity": "error", "message": f"USB device '{name}' not found"} for name in missing]
+    errors = mapping_errors(call.cluster.nodes[node], kind, mapping)
+    return [{"severity": "error", "message": f"Invalid configuration: {error}\n"} for error in errors]
 
 
 def _declare(kind: str, problems_key: str, since: tuple[int, int]) -> None:
@@ -109,5 +99,5 @@ def _declare(kind: str, problems_key: str, since: tuple[int, int]) -> None:
 
 
 _declare("pci", "checks", (8, 0))
-_declare("usb", "error", (8, 0))
+_declare("usb", "errors", (8, 0))
 _declare("dir", "checks", (8, 4))

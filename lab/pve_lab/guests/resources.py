@@ -13,7 +13,7 @@ from pve_lab.pve.mapping import Mapping, parse_mappings
 
 if TYPE_CHECKING:
     from pve_lab.pve.cluster import Cluster
-    from pve_lab.pve.node import Running
+    from pve_lab.pve.node import Node, Running
 
 _DEVICE = re.compile(r"^(usb|hostpci|serial|parallel|virtiofs)\d+$")
 _MACHINE = re.compile(r"-(\d+)\.(\d+)")
@@ -85,3 +85,19 @@ def clipboard_blocks(config: GuestConfig, running: Running | None) -> bool:
         return False
     match = _MACHINE.search(running.machine)
     return match is not None and (int(match[1]), int(match[2])) < (10, 1)
+
+
+def mapping_errors(node: Node, kind: str, mapping: Mapping) -> list[str]:
+    """The entries of a node that name a device which it lacks (pve-guest-common Mapping/*.pm:assert_valid).
+
+    A node whose cluster file lists no devices of that kind has them all.
+    """
+    own = [entry for entry in map(parse_property_string, mapping.entries) if entry.get("node") == node.name]
+    if kind == "pci" and node.pci:
+        present = {str(device.get("id")) for device in node.pci}
+        missing = [entry["path"] for entry in own if not any(name.startswith(entry["path"]) for name in present)]
+        return [f"pci device '{path}' not found" for path in missing]
+    if kind == "usb" and node.usb:
+        present = {f"{device.get('vendid')}:{device.get('prodid')}" for device in node.usb}
+        return [f"usb device '{entry['id']}' not found" for entry in own if entry["id"] not in present]
+    return []

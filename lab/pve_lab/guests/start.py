@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from pve_lab.errors import Die
 from pve_lab.guests.drives import CLOUDINIT_SIZE, drives
-from pve_lab.guests.resources import mapping_nodes
+from pve_lab.guests.resources import mapping_errors, mapping_nodes
 from pve_lab.guests.start_network import mtu_too_big, not_attached, plug
 from pve_lab.pve.device_mapper import activation_error
 from pve_lab.pve.formats import GuestConfig, parse_guest_config, parse_property_string
@@ -177,9 +177,12 @@ def _devices(cluster: Cluster, node: Node, config: GuestConfig) -> None:
         if name:
             file = {"usb": "usb", "hostpci": "pci", "virtiofs": "dir"}[kind]
             mapping = cluster.fs.parsed(f"mapping/{file}.cfg", parse_mappings).get(name)
-            if node.name not in mapping_nodes(mapping):
+            if mapping is None or node.name not in mapping_nodes(mapping):
                 label = {"usb": "USB", "hostpci": "PCI", "virtiofs": "Directory"}[kind]
                 raise StartFailure(f"{label} device mapping not found for '{name}'")
+            if errors := mapping_errors(node, file, mapping):
+                what = "USB Mapping" if kind == "usb" else "PCI device mapping"
+                raise StartFailure(f"{what} invalid (hardware probably changed): {errors[0]}")
         elif kind == "hostpci" and node.pci:
             address = options.get("host", "").removeprefix("0000:")
             if not any(str(row["id"]).removeprefix("0000:").startswith(address) for row in node.pci):

@@ -115,6 +115,7 @@ def _network(facts: Map) -> dict[str, dict[str, Any]]:
             "active": item.flag("active"),
             "address": [address for address in item.names("addresses") if "/" in address and _valid(address)],
             "dhcp": item.flag("dynamic"),
+            "gateway": next((address for address in item.names("gateways") if "." in address), None),
             "mtu": item.integer("mtu"),
             "slaves" if kind == "bond" else "ports": item.names("ports"),
             "vlan": item.integer("vlan"),
