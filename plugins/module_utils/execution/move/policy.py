@@ -13,6 +13,8 @@ from ...checks.judge import move_kinds
 from ...common.quantity import parse_rate_kib, parse_seconds
 from ...inputs.placement import build_placement, parse_placement
 from ...model.cluster.resources import Guest, Node
+from ...model.guests.startup import STOP_TIMEOUT_S
+from ...model.moves.shutdown import ShutdownTerms
 from ...planning.placement.budgets import budgets_of, parse_max_down
 from ...planning.placement.plan import ParallelLimits
 from ...planning.placement.policy import Pinned, Policy
@@ -89,7 +91,7 @@ def parse_move_policy(options: Mapping[str, Any], *, parallel_in_all: bool = Fal
     if parallel_in_all:
         usual = ParallelLimits(parallel, parallel, parallel)
     return Policy(
-        judge=parse_check_options(options, move_kinds()),
+        judge=replace(parse_check_options(options, move_kinds()), terms=_shutdown_terms(given)),
         limits=ParallelLimits(
             source=parallel,
             target=given.get("parallel_target", usual.target),
@@ -101,6 +103,17 @@ def parse_move_policy(options: Mapping[str, Any], *, parallel_in_all: bool = Fal
         to=unique_names(options.get("to")) or None,
         max_down=parse_max_down(options.get("max_down")),
         rules=parse_placement(options.get("placement")),
+    )
+
+
+def _shutdown_terms(given: Mapping[str, Any]) -> ShutdownTerms:
+    """Return what the checks of a shutdown need to know of the options."""
+    return ShutdownTerms(
+        stop_timeout=int(given.get("stop_timeout", STOP_TIMEOUT_S)),
+        restart_timeout=int(given.get("restart_timeout", 0)) or None,
+        max_down=tuple(parse_max_down(given.get("max_down")).items()),
+        proof=bool(given.get("proof")),
+        proof_by_tag=tuple((str(tag), bool(proof)) for tag, proof in given.get("proof_by_tag", {}).items()),
     )
 
 

@@ -303,6 +303,8 @@ def _choose_target(session: Session, request: MoveRequest, around: MoveContext, 
             arriving=(_guests_going_to(name, around.arriving) | around.others.arriving_on(name)) - {guest.vmid},
             placement=placement,
             following=_guests_going_to(name, around.following) & placement.partners(guest.vmid),
+            homeward=around.judge.homes.get(guest.vmid) == name,
+            terms=around.judge.terms,
         )
         findings = [] if request.preflight == "skip" else list(judge_move(facts))
         if around.state is None and request.preflight != "skip":
