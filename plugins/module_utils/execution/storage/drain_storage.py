@@ -16,13 +16,13 @@ from typing import Any
 from ...api.errors import Invalid, Lost, MobilityError, TaskFailed, TimedOut, TransientError
 from ...api.session import Session
 from ...checks.judge import disk_kinds
-from ...checks.node_dependencies import stops_controller_finding
 from ...checks.protection import OFFSITE_LOST
 from ...checks.receiving_pool import HEADROOM, UNHEALTHY
 from ...common.codec import serialize
 from ...common.quantity import format_count
 from ...inputs.guests import select_guests
 from ...model.cluster.resources import Guest
+from ...model.guests.startup import STOP_TIMEOUT_S
 from ...model.moves.disk_move import DiskMove
 from ...model.verdicts.final_state import GuestStart, describe_failed_guests
 from ...planning.storage.content import FoundVolume, VolumeRole
@@ -31,7 +31,6 @@ from ...work.claims import Claims
 from ...work.engine import OUTAGE, WorkGroup, poll_until_over
 from ...work.report import SILENT, Report, Row
 from ..common_options import build_request, check_minimum, parse_accept, unique_names
-from ..controller import is_controller
 from ..guest.closing import close_run
 from ..locate import read_resources
 from ..move.admission import MustWait
@@ -91,6 +90,7 @@ def from_options(options: Mapping[str, Any]) -> StorageDrainRequest:
             only_nodes=frozenset(options.get("nodes") or ()) or None,
             reserve=reserve,
             allow_stop=bool(options.get("allow_stop")),
+            stop_timeout=int(options.get("stop_timeout") or STOP_TIMEOUT_S),
             accept=parse_accept(options, disk_kinds()),
         ),
     )
@@ -127,8 +127,6 @@ def run(
         },
     }
     report.findings(item.as_dict() for item in findings)
-    stopped = (move.guest for move in plan.moves if move.stop)
-    report.findings(stops_controller_finding(guest.label).as_dict() for guest in stopped if is_controller(guest.name))
     if check or not moves:
         return result
     drain = StorageDrain(session, request, reading=reading, queue=moves, report=report)
@@ -173,7 +171,7 @@ def _read_and_plan(session: Session, request: StorageDrainRequest) -> tuple[Stor
     require_privileges(
         rights, ["drain_storage"], f"to list all volumes on {request.storage}, which would otherwise look empty"
     )
-    reading = read_storage(session, request.storage)
+    reading = read_storage(session, request.storage, may_stop=request.options.allow_stop)
     balancing = cache(partial(read_balancing, session))
 
     def add_live_facts(move: DiskMove) -> DiskMove:

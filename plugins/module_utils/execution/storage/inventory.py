@@ -27,7 +27,7 @@ from ...model.storage.storages import DISKS
 from ...model.storage.storages import parse_storage as storage_of
 from ...planning.storage.content import Inventory
 from ...work.record import Records
-from ..snapshot.collect import SnapshotParts, collect_snapshot
+from ..snapshot.collect import FOR_SHUTDOWNS, SnapshotParts, collect_snapshot
 from ..snapshot.layouts import with_layouts
 from ..snapshot.strays import with_current_guests
 from .orphans import snapshot_configs
@@ -51,9 +51,10 @@ class StorageReading:
         return [item for item in rows if item.vmid == guest.vmid], inventory.snapshots.get(guest.vmid, {})
 
 
-def read_storage(session: Session, storage: str) -> StorageReading:
+def read_storage(session: Session, storage: str, *, may_stop: bool = False) -> StorageReading:
     """Read the cluster state, and the volumes of one storage on all its nodes.
 
+    :param may_stop: whether to also read what the checks of shutdowns need.
     :raises NotFound: the storage does not exist, or the user may not see it.
     :raises NodeUnreachable: no node can list the volumes on the storage.
     """
@@ -66,7 +67,8 @@ def read_storage(session: Session, storage: str) -> StorageReading:
             path=f"/storage/{storage}",
             privileges=["Datastore.Audit", "Datastore.AllocateSpace"],
         )
-    state = replace(collect_snapshot(session, SnapshotParts(PARTS)), storages=tuple(defined.values()))
+    parts = SnapshotParts(PARTS | FOR_SHUTDOWNS, all_pending=True) if may_stop else SnapshotParts(PARTS)
+    state = replace(collect_snapshot(session, parts), storages=tuple(defined.values()))
     if defined[storage].type == ZFS:
         state = replace(state, offsite=noted_offsite_jobs(Records(session).all()))
     known: dict[str, dict[str, StoragePlace]] = {}
