@@ -13,7 +13,6 @@ from ..module_utils.api.connection import from_options
 from ..module_utils.api.errors import Blocked, Invalid
 from ..module_utils.api.session import Session
 from ..module_utils.common.ignoring import log_ignored
-from ..module_utils.execution.controller import controller_warnings
 from ..module_utils.execution.move.policy import resolve_placement
 from ..module_utils.execution.node.api_hosts import api_nodes
 from ..module_utils.execution.upgrade.policy import require_complete_snapshot, upgrade_policy
@@ -47,7 +46,7 @@ class ActionModule(JudgingAction):
             "plan": plain,
             "summary": _summary(plan),
             "problems": list(plan.problems),
-            "warnings": [*controller_warnings(plan), *terraform_warnings(plan, state, policy.judge.placement)],
+            "warnings": list(terraform_warnings(plan, state, policy.judge.placement)),
         }
         for text, colour in plan_show.upgrade_lines(plain):
             self._report().say(text, colour)

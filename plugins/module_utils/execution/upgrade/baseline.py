@@ -7,13 +7,12 @@ Each check that follows the installation either compares with the state before, 
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from functools import partial
 from typing import Any
 
-from ...api.errors import ApiError, Blocked
+from ...api.errors import ApiError
 from ...common.ignoring import ignoring
-from ...common.quantity import format_short_clauses, join_with_and
 from ...model.state import ClusterState
 from ...planning.placement.plan import Fate, Plan, StepKind
 from ...planning.placement.policy import Pinned, Policy
@@ -29,10 +28,8 @@ from .run import UpgradeRun, UpgradeTask
 def refuse_late_failures(task: UpgradeTask, plan: Plan, state: ClusterState) -> None:
     """Refuse the upgrade now if an existing problem would fail a check after an installation.
 
-    :raises Blocked: a guest that is to be shut down could not start again, or a check of the cluster fails.
+    :raises Blocked: a check of the cluster fails.
     """
-    if problems := list(_guests_unable_to_restart(plan, state)):
-        raise Blocked(f"{format_short_clauses(problems, 5)}. Bring the storage back, or stop the guest yourself.")
     stopping = [stay.guest for stay in plan.stays if stay.fate is Fate.STOP]
     if plan.pinned == Pinned.AUTO.value:
         # A disc must not come out for the first node, if the token cannot finish the work on the second.
@@ -43,17 +40,6 @@ def refuse_late_failures(task: UpgradeTask, plan: Plan, state: ClusterState) -> 
             require_no_unlisted_guests(task.session, step.node, task.host)
     if plan.nodes:
         require_ready(task, ["groups"], node=plan.nodes[0], accept=NODE_CHECKS)
-
-
-def _guests_unable_to_restart(plan: Plan, state: ClusterState) -> Iterator[str]:
-    """Yield a sentence for each guest that would be shut down although one of its storages is inactive."""
-    inactive = {(item.node, item.storage) for item in state.storage_status if not item.active}
-    for stay in plan.stays:
-        config = state.config(stay.guest)
-        if stay.fate is not Fate.STOP or config is None:
-            continue
-        if names := sorted(name for name in config.storages if (stay.node, name) in inactive):
-            yield f"{stay.label} would be shut down, and could not start again without {join_with_and(names)}"
 
 
 def remember_faults(run: UpgradeRun, name: str) -> None:
