@@ -50,7 +50,7 @@ def check_script_files(move: MoveFacts) -> Iterator[Finding]:
             node=move.target.name,
             storage=config.hookscript.partition(":")[0],
             script=config.hookscript,
-            **({} if certain else {"unsure": True}),
+            unsure=not certain,
         )
         yield found if certain else found.unsure(_UNSEEN)
     for snippet in config.snippets.values():

@@ -77,10 +77,11 @@ def _nodes_ha_may_choose(shutdown: GuestShutdown) -> list[Node]:
     for rule in rules:
         if rule.type == NODES:
             nodes = [node for node in nodes if not any(rule.prefers(other.name, node.name) for other in nodes)]
+    services = state.ha.services if state.ha is not None else {}
     for rule in rules:
         if rule.type == RESOURCES and not rule.positive:
-            partners = filter(None, map(state.guest_of, rule.sids))
-            taken = {partner.node for partner in partners if partner.running and partner.vmid not in shutdown.together}
+            partners = [services[sid] for sid in rule.sids if sid in services and sid != guest.sid]
+            taken = {partner.node for partner in partners if partner.state == "started"}
             nodes = [node for node in nodes if node.name not in taken]
     return [node for node in nodes if node.name != guest.node]
 

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 
 from ...checks.finding import Finding, Severity
 from ...checks.judge import HARMS, RISKS, judge_move, judge_scope
+from ...checks.lifelines import CONSENTS
 from ...checks.receiving_pool import UNHEALTHY, is_unhealthy
 from ...checks.scope import Scope
 from ...checks.space import check_move_space
@@ -135,7 +136,9 @@ class MoveBuilder:
         """Return what blocks a guest by node, fewest findings first; empty as soon as one node can take it."""
         found = {}
         for target in targets:
-            found[target.name] = self.judge(self.move(guest, target)).blocking
+            blocking = self.judge(self.move(guest, target)).blocking
+            # The controller and the gateway can leave. It is the run that needs a consent.
+            found[target.name] = tuple(item for item in blocking if item.id not in CONSENTS)
             if not found[target.name]:
                 return {}
         return dict(sorted(found.items(), key=lambda item: len(item[1])))
