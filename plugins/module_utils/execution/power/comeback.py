@@ -31,7 +31,9 @@ def bring_back(cluster: ClusterSteps, guest: Guest, owed: OwedStarts, discs: Map
     warnings = []
     if discs := {**owed.discs_due(guest), **(discs or {})}:
         try:
-            yield from cluster.ask(put_back, cluster.session, guest, discs)
+            inserted = yield from cluster.ask(put_back, cluster.session, guest, discs)
+            if inserted and cluster.session.clock.announce is not None:
+                cluster.session.clock.announce(f"  {guest.label}  has {describe_discs(inserted)} again")
         except NotOwner:
             raise
         except MobilityError as error:
