@@ -1,7 +1,7 @@
 ---
 minor_changes:
   - drain, rolling_upgrade, migrate, move_disk - a guest that is shut down is judged with its pending changes. The plan names
-    them (``pending-changes``), and the time after which HA kills an HA-managed guest (``ha-shutdown-limit``).
+    them (``pending-changes``), and the time after which HA kills a VM (``ha-shutdown-limit``).
   - drain, rolling_upgrade, migrate - warn if ``max_down`` cannot tell when a guest has booted (``max-down-unproven``).
   - rolling_upgrade - with ``pinned=auto``, the controller and the gateway of the nodes reboot with their node if they cannot
     migrate live.

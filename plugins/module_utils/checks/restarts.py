@@ -28,9 +28,9 @@ def check_pending_changes(shutdown: GuestShutdown) -> Iterator[Finding]:
 
 
 def check_ha_time_limit(shutdown: GuestShutdown) -> Iterator[Finding]:
-    """Report that HA kills the guest if its shutdown takes too long. Without HA, the guest is never killed."""
-    if shutdown.managed:
-        option = "stop_timeout" if shutdown.stays else "restart_timeout"
+    """Report that HA kills the VM if its shutdown takes too long. It kills no container."""
+    if shutdown.managed and shutdown.guest.type == "qemu":
+        option = "stop_timeout" if shutdown.stays or shutdown.terms.restart_timeout is None else "restart_timeout"
         yield HA_LIMIT.found(
             f"HA kills {shutdown.guest.label} if it has not shut down after {format_duration(shutdown.limit_s)}",
             f"raise {option} if it needs longer",

@@ -86,6 +86,7 @@ FIXTURES = [
     Fixture("ha-rebalance", lambda: stay(VM, USB, state=managed() | BALANCED), lambda: stay(VM, USB, state=managed())),
     Fixture("pending-changes", lambda: restart(pending={"bios": "ovmf"}), restart),
     Fixture("ha-shutdown-limit", lambda: restart(state=managed()), lambda: move(state=managed())),
+    Fixture("ha-shutdown-limit", lambda: restart(state=managed()), lambda: restart(CT, state=managed(CT))),
     Fixture("max-down-unproven", member, lambda: member({"agent": 1})),
     Fixture("max-down-unproven", member, lambda: member(others=0)),
     Fixture("max-down-unproven", member, lambda: member(terms=replace(BUDGET, proof_by_tag=(("dns", True),)))),

@@ -18,8 +18,6 @@ from ...model.state import ClusterState
 from .plan import Fate, How, Move, Stay
 from .policy import Pinned, Policy
 
-HA_OWN_LIMIT_S = 60
-"""Seconds that HA gives a container to shut down in a migration that it starts by itself."""
 OF_ANY_SHUTDOWN = frozenset({*CONSENTS, PENDING.id, HA_LIMIT.id, UNPROVEN_BOOT.id})
 """The IDs of the findings about a restart migration that do not speak for leaving the guest where it is."""
 
@@ -89,7 +87,6 @@ def pending_keys(findings: Iterable[Finding]) -> tuple[str, ...]:
     return next((tuple(found.evidence["keys"]) for found in findings if found.id == PENDING.id), ())
 
 
-def ha_limit_s(findings: Iterable[Finding], how: How = How.REQUEST) -> int:
-    """Return the seconds after which HA kills a guest, by the findings about it; 0 if HA does not shut it down."""
-    limit: int = next((found.evidence["limit_s"] for found in findings if found.id == HA_LIMIT.id), 0)
-    return HA_OWN_LIMIT_S if limit and how is not How.REQUEST else limit
+def ha_limit_s(findings: Iterable[Finding]) -> int:
+    """Return the seconds after which HA kills a VM, by the findings about it; 0 if HA does not shut it down."""
+    return next((found.evidence["limit_s"] for found in findings if found.id == HA_LIMIT.id), 0)

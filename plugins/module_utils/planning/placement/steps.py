@@ -188,7 +188,7 @@ def schedule_moves(
             outage=round(ends - begins, 3) if facts.mode is Mode.RESTART else 0.0,
             alone=guest.vmid in alone,
             pending=pending_keys(item.judged.findings),
-            killed_after=ha_limit_s(item.judged.findings, item.how),
+            killed_after=ha_limit_s(item.judged.findings),
             reason=item.reason,
         )
 
