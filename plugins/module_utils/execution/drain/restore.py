@@ -251,7 +251,8 @@ def _start_recorded_guests(work: DrainRecord, but: Collection[int]) -> list[dict
         work.failed_starts.append(error)
         rows = error.details.pop("started")
     started = {row["vmid"] for row in rows}
-    for row in work.journal.off:
+    # A journal whose debts have moved into the record is empty, and must not begin with such an event.
+    for row in work.journal.off if work.journal.journal.events else ():
         if row["vmid"] in started:
             work.journal.note("started", vmid=row["vmid"])
     return rows
