@@ -9,6 +9,7 @@ path of their own.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from pve_lab import untried
@@ -275,6 +276,20 @@ def _memory(control: Control, fields: Mapping[str, Any]) -> dict[str, Any]:
         raise BadOrder(f"Guest {vmid} does not run on {node.name}.")
     process.memory = str(fields.get("value") or process.memory)
     return {"value": process.memory}
+
+
+@order("POST", "/lab/guest")
+def _guest(control: Control, fields: Mapping[str, Any]) -> None:
+    """Set the seconds of a guest's ``shutdown``, and the drive whose ISO it has ``mounted``."""
+    cluster, vmid = control.cluster, int(number(fields, "vmid", 100, 999_999_999))
+    if vmid not in cluster.fs.vmlist:
+        raise BadOrder(f"There is no guest {vmid}.")
+    traits = cluster.trait(vmid)
+    if "shutdown" in fields:
+        traits = replace(traits, shutdown_seconds=number(fields, "shutdown", 0, MOST_ADVANCE))
+    if "mounted" in fields:
+        traits = replace(traits, mounted=str(fields["mounted"]).split())
+    cluster.traits[vmid] = traits
 
 
 @order("POST", "/lab/untried")

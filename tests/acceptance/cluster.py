@@ -197,6 +197,17 @@ class Cluster:
     def install_linux(self, node: str, disk: str) -> None:
         self.run(node, "sh", "-c", linux.INSTALL, "sh", disk, data=linux.BOOT_SECTOR)
 
+    def install_server(self, node: str, vmid: int, disk: str, *, shutdown_s: int, mounts: bool) -> None:
+        arguments = (disk, str(shutdown_s), "yes" * mounts)
+        self.run(node, "sh", "-c", linux.INSTALL_SERVER, "sh", *arguments, data=linux.BOOT_SECTOR)
+
+    def build_iso(self, node: str, path: str) -> None:
+        self.run(node, "sh", "-c", linux.BUILD_ISO, "sh", path)
+
+    def has_shut_down_cleanly(self, node: str, vmid: int) -> bool:
+        """Ask a server that has been started again, and has not been told a word since."""
+        return self.wait(f"the answer of VM {vmid}", lambda: self.memory(node, vmid)) == linux.CLEAN
+
     def memory(self, node: str, vmid: int, new: str = "") -> str:
         """Return the word that a VM with that Linux remembers. :param new: it is told this one first."""
         socket = f"/run/qemu-server/{vmid}.serial0"

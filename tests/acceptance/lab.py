@@ -66,6 +66,21 @@ class LabCluster(Cluster):
     def install_linux(self, node: str, disk: str) -> None:
         """Each VM of the lab can remember a word."""
 
+    def install_server(self, node: str, vmid: int, disk: str, *, shutdown_s: int, mounts: bool) -> None:
+        self.lab.control("POST", "/guest", {"vmid": vmid, "shutdown": shutdown_s, "mounted": "ide2" * mounts})
+
+    def build_iso(self, node: str, path: str) -> None:
+        self.run(node, "dd", f"of={path}", data=b"disc")
+
+    def has_shut_down_cleanly(self, node: str, vmid: int) -> bool:
+        """A VM of the lab writes no mark, so the task that has ended it last has to tell."""
+        rows = [row for name in self.nodes for row in self.get(f"/nodes/{name}/tasks", vmid=vmid, source="all")]
+        ends = [row for row in rows if row["type"] in ("qmshutdown", "qmstop")]
+        last = max(ends, key=lambda row: row["starttime"], default=None)
+        if last is None or last["type"] == "qmstop":
+            return False
+        return not any("SIGTERM" in line["t"] for line in self.get(f"/nodes/{last['node']}/tasks/{last['upid']}/log"))
+
     def memory(self, node: str, vmid: int, new: str = "") -> str:
         answer = self.lab.control("POST", "/memory", {"node": node, "vmid": vmid, "value": new})
         return answer["value"] or linux.EMPTY

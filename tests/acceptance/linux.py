@@ -27,13 +27,11 @@ FIND_KERNEL = 'test -r "/boot/vmlinuz-$(uname -r)"'
 
 EMPTY = "empty"
 """What a VM has in its memory after a boot."""
-INSTALL = f"""{_ROOT}
-cat > init <<'END'
-#!/bin/sh
-value={EMPTY}
+_WRITE = """
+cat >> init <<'END'
 while true; do
     read -t 2 line
-    value=${{line:-$value}}
+    value=${line:-$value}
     echo "memory: $value"
 done
 END
@@ -43,10 +41,44 @@ $write
 $write seek=1 < "/boot/vmlinuz-$(uname -r)"
 find . | "$busybox" cpio -o -H newc | gzip -1 | $write seek=384
 """
+INSTALL = f"""{_ROOT}
+printf '%s\\n' '#!/bin/sh' value={EMPTY} > init
+{_WRITE}"""
 """Writes :data:`BOOT_SECTOR` from its input to the empty disk $1, a kernel at 64 KiB, and an initrd at 24 MiB.
 
 The system remembers the last word that it got on its serial port, and answers each line with it.
 """
+
+CLEAN = "clean"
+"""What a server has in its memory after a boot if its last shutdown has come to its end."""
+INSTALL_SERVER = f"""{_ROOT}
+mkdir modules
+number=100
+needed='virtio_pci virtio_blk ata_piix sr_mod isofs button evdev'
+for file in $(modprobe --show-depends -a $needed | awk '$1 == "insmod" && !seen[$2]++ {{ print $2 }}'); do
+    number=$((number + 1))
+    case $file in *.xz) xz -dc "$file" ;; *.zst) zstd -dc "$file" ;; *) cat "$file" ;; esac > modules/$number.ko
+done
+printf '%s\\n' '#!/bin/sh' "shutdown_s=$2" "mounts=$3" > init
+cat >> init <<'END'
+/bin/busybox --install -s /bin
+mount -t sysfs sys /sys
+mount -t devtmpfs dev /dev
+for module in /modules/*; do insmod $module; done
+note() {{ printf "$1" | dd of=/dev/vda seek=40 count=1 conv=sync,fsync 2> /dev/null; }}
+value=$(dd if=/dev/vda skip=40 count=1 2> /dev/null | tr -d '\\0')
+value=${{value:-{EMPTY}}}
+note {EMPTY}
+[ -z "$mounts" ] || until mount -t iso9660 -o ro /dev/sr0 /tmp; do sleep 1; done
+for input in /sys/class/input/event*; do
+    grep -q 'Power Button' $input/device/name || continue
+    (dd if=/dev/input/${{input##*/}} of=/dev/null bs=24 count=1; sleep $shutdown_s; note {CLEAN}; poweroff -f) &
+done
+END
+{_WRITE}"""
+"""The same for a server, which needs $2 seconds to shut down, and mounts its ISO if $3 is not empty."""
+
+BUILD_ISO = 'genisoimage -quiet -o "$1" /etc/hostname'
 
 TALK = r"""
 alarm 120;

@@ -205,6 +205,15 @@ class Stage:
         self.cluster.install_linux(self.nodes[0], self.judge.path(disks["virtio0"]))
         return place
 
+    def create_server(self, vmid: int, name: str, storage: str, *, shutdown_s: int = 0, **options: Any) -> str:
+        """Create a VM with Linux that obeys its power button. It mounts an ISO of the name ``mounted.iso``."""
+        disk = f"{storage}:{linux.DISK_GIB},format=raw"
+        place = self.create_vm(vmid, name, storage, virtio0=disk, **linux.VM, **options)
+        path = self.judge.path(dict(disks_of(self.cluster.get(f"{place}/config")))["virtio0"])
+        mounts = "/mounted.iso" in options.get("ide2", "")
+        self.cluster.install_server(self.nodes[0], vmid, path, shutdown_s=shutdown_s, mounts=mounts)
+        return place
+
     def create_container(self, vmid: int, name: str, storage: str, **options: Any) -> str:
         """Create a stopped container with a mount point on the first node, and return its API path."""
         config = {

@@ -7,9 +7,10 @@ from __future__ import annotations
 import os
 import re
 import shlex
+import signal
 import subprocess
-from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
@@ -33,6 +34,15 @@ def role_example(role: str, number: int = 0) -> Any:
     """Return an example in the README of a role."""
     text = (CHECKOUT / "roles" / role / "README.md").read_text(encoding="utf-8")
     return yaml.safe_load(re.findall(r"^```yaml\n(.*?)^```", text, re.M | re.S)[number])
+
+
+def _kill_with_children(pid: int) -> None:
+    """Ansible's workers have sessions of their own, so a signal to the group would miss them."""
+    children = subprocess.run(["pgrep", "-P", str(pid)], capture_output=True, text=True, check=False).stdout.split()
+    with suppress(ProcessLookupError):
+        os.kill(pid, signal.SIGKILL)
+    for child in children:
+        _kill_with_children(int(child))
 
 
 class User:
@@ -158,6 +168,20 @@ class User:
             assert not changes, f"{command} has changed {changes}"
         return done.stdout + done.stderr
 
+    def kill(self, command: str, when: Callable[[], object]) -> None:
+        """Start a command with the user's token, and end all of its processes as soon as ``when`` is true."""
+        self.judge.wait_for_names()
+        self.has_begun = True
+        words, environment = self._prepare(command, self.cluster.connection | self.token())
+        with subprocess.Popen(
+            words, cwd=self.folder, env=environment, stdin=subprocess.DEVNULL, start_new_session=True
+        ) as process:
+            try:
+                self.cluster.wait("the moment to end the controller", lambda: process.poll() is not None or when())
+                assert process.poll() is None, f"{command} has ended by itself"
+            finally:
+                _kill_with_children(process.pid)
+
     def run_unjudged(self, command: str) -> str:
         """Run as the administrator, and return the output. The judge's requests would count in a measured time."""
         done = self._start(command, self.cluster.connection)
@@ -170,16 +194,20 @@ class User:
         if fails is not None and bool(done.returncode) != fails:
             pytest.fail(f"{command} has {'not ' * fails}failed:\n{output[-3000:]}", pytrace=False)
 
-    def _start(
-        self, command: str, connection: Mapping[str, str], *, quick: bool = False
-    ) -> subprocess.CompletedProcess[str]:
-        """:param quick: it only prepares a test, and may take the shortcuts that the lab takes."""
+    def _prepare(self, command: str, connection: Mapping[str, str]) -> tuple[list[str], dict[str, str]]:
+        """Print a command, and return its words and its environment."""
         name, *options = shlex.split(command)
         playbook = name if name.endswith(".yml") else f"pve.mobility.{name}"
         words = ["ansible-playbook", "-i", str(self.inventory), playbook, *options]
         print(f"$ {shlex.join(words)}", flush=True)
         inherited = {key: value for key, value in os.environ.items() if not key.startswith(("PROXMOX_", "PVE_"))}
-        environment = inherited | {"ANSIBLE_COLLECTIONS_PATH": str(self.collections), "COLUMNS": "160", **connection}
+        return words, inherited | {"ANSIBLE_COLLECTIONS_PATH": str(self.collections), "COLUMNS": "160", **connection}
+
+    def _start(
+        self, command: str, connection: Mapping[str, str], *, quick: bool = False
+    ) -> subprocess.CompletedProcess[str]:
+        """:param quick: it only prepares a test, and may take the shortcuts that the lab takes."""
+        words, environment = self._prepare(command, connection)
         if quick or isinstance(self.cluster, LabCluster):
             return ready.run(words, self.folder, environment, _TIMEOUT_S)
         # Users have none of the shortcuts of the other tests.
