@@ -115,7 +115,7 @@ class DrainStep:
             if entry.stage == MAINTENANCE and entry.move.discs and entry.move.id not in self._ejected:
                 self.lease.check()
                 ejected = take_out(self.session, entry.guest, entry.move.discs)
-                report_ejected(self.report, entry.guest, ejected, is_recorded=True)
+                report_ejected(self.moves.report, entry.guest, ejected, is_recorded=True)
                 self._ejected.add(entry.move.id)
 
     def _leaves_shutdowns_to_caller(self) -> bool:
