@@ -325,3 +325,4 @@ harm:
   storage-server: running guests lose their disks
   volume-in-use: a volume is deleted or overwritten that another guest uses
   vlan-missing: the running guest loses its network
+  zfs-snapshots-lost: the snapshots of other tools are destroyed with the source
