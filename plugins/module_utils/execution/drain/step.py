@@ -123,7 +123,7 @@ class DrainStep:
             if entry.stage == MAINTENANCE and entry.move.discs and entry.move.id not in self._ejected:
                 self.lease.check()
                 ejected = take_out(self.session, entry.guest, entry.move.discs)
-                report_ejected(self.report, entry.guest, ejected, is_recorded=True)
+                report_ejected(self.moves.report, entry.guest, ejected, is_recorded=True)
                 self._ejected.add(entry.move.id)
 
     def _guests_to_shut_down_early(self) -> set[int]:
