@@ -74,7 +74,8 @@ def a_container_is_moved_to_where_it_cannot_start(proof):
     nodes = {"pve1": {"network": {"vmbr0": {"address": "10.0.0.11/24"}, "vmbr7": {}}}, "pve2": {}, "pve3": {}}
     lab = alive({200: {"node": "pve1", "type": "ct", "disk": "nas:1G", "net": "vmbr7"}}, nodes=nodes)
     call(lab, "migrate", {"guest": "200", "target": "pve2"} | ({} if proof.stays else {"preflight": "skip"}))
-    return running(lab) == []
+    assert running(lab), "the container has not gone back"
+    return bool(lab.get("/nodes/pve2/tasks", {"typefilter": "vzstart", "errors": 1}))
 
 
 @case("cancel")

@@ -193,7 +193,6 @@ def affinity(nodes: str, **more: Any) -> list[dict[str, Any]]:
         ("bwlimit", 1024),
         ("migration_type", "insecure"),
         ("with_conntrack_state", True),
-        ("restart_timeout", 60),
         ("with_local_disks", False),
     ],
 )

@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -339,6 +340,12 @@ def after(kind: str, status: str = "OK", user: str = "other@pam") -> dict[str, A
     return {"upid": upid, "type": kind, "status": status, "endtime": STOPPED_AT + 210}
 
 
+def without_notes(monkeypatch, *, may_be_elsewhere):
+    """An account that cannot record in the cluster may have left its note on another controller."""
+    records = SimpleNamespace(all=lambda fresh: [], remedy_to_record_in_cluster=lambda: "grant" * may_be_elsewhere)
+    monkeypatch.setattr(in_progress, "Records", lambda _session: records)
+
+
 def stopped(user: str = "root@pam", moved_after: int | None = None) -> list[dict[str, Any]]:
     """The newest tasks of a container that was shut down, and perhaps moved so many seconds later."""
     stop = f"UPID:pve1:00000BB0:0003C640:{STOPPED_AT - 4:08X}:vzshutdown:100:{user}:"
@@ -370,13 +377,13 @@ def stopped(user: str = "root@pam", moved_after: int | None = None) -> list[dict
 def test_a_container_that_an_interrupted_run_has_stopped_is_started_again(
     rows: list[dict[str, Any]], minutes_ago: int, restart: bool, noted, monkeypatch
 ) -> None:
-    monkeypatch.setattr(in_progress, "may_be_off_for_disk_move", lambda *_: noted)
+    without_notes(monkeypatch, may_be_elsewhere=noted)
     now = {"/nodes/pve1/tasks": rows, "/nodes/pve1/time": {"time": STOPPED_AT + 60 * minutes_ago}}
     assert work(decide(cluster(CT, "lxc", **now), "rootfs", allow_stop=True)).restart is (restart and noted)
 
 
 def test_a_container_whose_volumes_are_all_there_is_started_when_a_run_was_broken_off_just_before(monkeypatch) -> None:
-    monkeypatch.setattr(in_progress, "may_be_off_for_disk_move", lambda *_: True)
+    without_notes(monkeypatch, may_be_elsewhere=True)
     there = {"/nodes/pve1/tasks": stopped(moved_after=5)}
     decided = work(decide(cluster(CT, "lxc", **there), "rootfs", storage="nfs", allow_stop=True))
     assert (decided.phase, decided.restart, decided.steps) == ("look", True, [])
