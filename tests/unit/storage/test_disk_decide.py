@@ -322,7 +322,8 @@ def test_a_lock_that_nobody_holds() -> None:
     assert "pct unlock 100" in error.value.message
 
 
-def test_a_running_container_is_stopped_and_started_when_that_is_allowed() -> None:
+def test_a_running_container_is_stopped_and_started_when_that_is_allowed(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(f"{decide_disks.__module__}.judge_shutdown_for_disks", lambda *_given: [])
     decided = work(decide(cluster(CT, "lxc", **RUNNING_CT), "rootfs", allow_stop=True))
     assert (decided.phase, decided.restart) == ("stop", True)
     assert not work(decide(cluster(CT, "lxc"), "rootfs", allow_stop=True)).restart
