@@ -291,6 +291,12 @@ refusals:
 
 # Blocking findings for moves that Proxmox VE would start, and the harm that is certain.
 harm:
+  cannot-start: a guest that runs is shut down, and stays off
+  connection-cut: guests stay off, and nobody can ask for their start
+  controller-stops: the run ends halfway
+  ha-rebalance: the guest runs on another node without its device or its files, or does not start
+  snippet-local: the VM is shut down and moved, and does not start
+  virtiofs-data: the VM serves and writes other files than its own
   source-too-old: the target builds other hardware, which only shows when the VM is paused for the switch
   container-device: the container is shut down and moved, and does not start where the device is missing
   cpu-host: the running VM loses instructions that it was told to have

@@ -180,14 +180,19 @@ CONTAINER = {
 
 
 def killed(lab: Lab, limit: int) -> bool:
-    """Whether a run was really killed, after the answer to that request."""
+    """Whether a run was really killed, after the answer to that request. They count from its first write."""
+    counted = 0
 
-    def stop(number: int) -> None:
-        if number >= limit:
+    def stop(_number: int) -> None:
+        nonlocal counted
+        if counted or not session.last.startswith("GET"):
+            counted += 1
+        if counted >= limit:
             raise Killed
 
+    session = LabSession(lab, after=stop)
     try:
-        drain(lab, LabSession(lab, after=stop))
+        drain(lab, session)
     except Killed:
         return True
     return False

@@ -53,12 +53,18 @@ def check_rebalancing_at_start(shutdown: GuestShutdown) -> Iterator[Finding]:
         if not (harms or copies) or _is_refused(move, harms):
             continue
         if harms:
-            yield _rebalance_finding(shutdown, node, harms[0].message, Severity.BLOCK)
+            yield _rebalance_finding(shutdown, node, _describe_harm(shutdown, harms[0]), Severity.BLOCK)
             return
         copied_to = copied_to or node
     # The checks of disk moves know where the disks will be.
     if copied_to is not None and shutdown.occasion is not Occasion.DISK_MOVE:
         yield _rebalance_finding(shutdown, copied_to, f"{guest.label} is off until its disks are copied", Severity.WARN)
+
+
+def _describe_harm(shutdown: GuestShutdown, harm: Finding) -> str:
+    if harm.id == devices.FORCED.id:
+        return f"it would run there without {harm.evidence['key']} of {shutdown.guest.node}"
+    return harm.message
 
 
 def _is_refused(move: MoveFacts, harms: list[Finding]) -> bool:

@@ -55,9 +55,10 @@ FREE = frozenset({"nodes", "guests"})
 EVERYTHING = frozenset(PARTS) - {"history", "ceph"}
 """The parts of a snapshot that are needed to judge moves."""
 
-FOR_SHUTDOWNS = frozenset(
-    {"nodes", "guests", "guest_configs", "node_facts", "storages", "network", "mappings", "ha", "options"}
-)
+FOR_STARTS = frozenset({"nodes", "guests", "guest_configs", "node_facts", "storages", "network"})
+"""The parts of a snapshot that are needed to judge the start of a guest that has neither HA nor mapped devices."""
+
+FOR_SHUTDOWNS = FOR_STARTS | {"mappings", "ha", "options"}
 """The parts of a snapshot that are needed to judge the shutdown of a guest that stays on its node."""
 
 FEW_GUESTS = 200
@@ -127,7 +128,7 @@ def collect_snapshot(session: Session, wanted: SnapshotParts, seen: Resources | 
     )
     if wanted.parts >= EVERYTHING:
         state = with_network_evidence(session, state, guests=seen.guests)
-    elif wanted.parts >= FOR_SHUTDOWNS:
+    elif wanted.parts >= FOR_STARTS:
         state = with_network_evidence(session, state, networks=(), guests=seen.guests)
     if wanted.replicas and wanted.parts >= EVERYTHING:
         return with_evidence_for_plans(session, state, fields["rights"])
@@ -173,7 +174,7 @@ def _read_fields(
             # The list of guests may still show one as running that the HA manager has just failed to start.
             volumes.verify(configs.found[guest.vmid], guest.running and not guest.managed)
     mappings = MappingReading(reader, cluster.mappings)
-    if parts >= FOR_SHUTDOWNS:
+    if parts >= FOR_STARTS:
         later += mappings.steps(configs.found.values(), {node.name for node in asked if node.name not in reader.dead})
     if "node_facts" in parts or wanted.space:
         for config in configs.found.values():

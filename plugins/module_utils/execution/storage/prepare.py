@@ -33,6 +33,7 @@ from ...model.cluster.resources import Guest, Resources
 from ...model.guests.guest_config import GuestConfig
 from ...model.moves.disk_move import DiskMove, parse_storage_places
 from ...model.moves.in_flight import MovesInFlight
+from ...model.state import ClusterState
 from ...model.storage.disk import Disk, DiskKind
 from ...model.storage.storage_types import ZFS
 from ...model.storage.storages import accepted_disk_content
@@ -160,11 +161,12 @@ def _decide(
         _require_volumes_on_target(session, work)
     plan_shutdown(session, work, config, history)
     if work.phase == "stop" or work.stops_later:
-        decision.findings += _judge_shutdown(session, work)
+        known = reading.state if reading is not None and reading.of(guest, config) is not None else None
+        decision.findings += _judge_shutdown(session, work, known)
     return decision
 
 
-def _judge_shutdown(session: Session, work: DiskWork) -> list[Finding]:
+def _judge_shutdown(session: Session, work: DiskWork, known: ClusterState | None) -> list[Finding]:
     """Return the findings about the shutdown of a running guest, unless that has begun.
 
     :raises Blocked: one of them blocks, and was not accepted.
@@ -172,7 +174,7 @@ def _judge_shutdown(session: Session, work: DiskWork) -> list[Finding]:
     guest, request = work.guest, work.request
     if request.preflight == "skip" or work.power_task is not None:
         return []
-    findings = judge_shutdown_for_disks(session, guest, int(request.stop_timeout))
+    findings = judge_shutdown_for_disks(session, guest, int(request.stop_timeout), known)
     what = f"Disks of {guest.label} cannot move to {request.storage}"
     refuse_blocking(what, findings, request.accept, request.preflight)
     return findings
