@@ -355,7 +355,7 @@ HARMLESS = {
         "execution/packages/apt.py:download install",
         "execution/packages/apt.py:pending install",
         "execution/packages/apt.py:upgradable install",
-        "execution/snapshot/guests.py:_read delete=",
+        "model/guests/guest_config.py:with_pending_changes delete=",
         "work/owner.py:_is_gone kill",
     ),
 }
