@@ -28,7 +28,6 @@ def check_lifelines(shutdown: GuestShutdown) -> Iterator[Finding]:
     gateway = gateway_address(shutdown.state, guest)
     starts_at_boot = config.onboot or shutdown.managed
     node_brings_it_back = shutdown.occasion is Occasion.REBOOT and starts_at_boot
-    task_brings_it_back = shutdown.occasion is Occasion.MIGRATION and guest.type == "lxc"
     found = []
     if config.controller:
         message = f"{guest.label} seems to be the Ansible controller itself, so shutting it down ends this run halfway"
@@ -40,7 +39,7 @@ def check_lifelines(shutdown: GuestShutdown) -> Iterator[Finding]:
         )
         way = _way_by_reboot(shutdown, starts_at_boot) or _SAME_NETWORK
         found.append(CUT.found(message, way=way, gateway=gateway))
-    elif config.controller and not (node_brings_it_back or task_brings_it_back):
+    elif config.controller and not (node_brings_it_back or shutdown.is_one_task):
         message = f"nothing would start the Ansible controller {guest.label} again after its shutdown"
         found.append(CUT.found(message, way=_way_by_reboot(shutdown, starts_at_boot) or _ELSEWHERE))
     yield from with_all_consents(found)

@@ -15,7 +15,7 @@ from ...module_utils.planning.upgrade.window import WindowForecast
 from ..terminal import software
 from ..terminal.plan import interruptions, shared_nodes, steps, title
 from ..terminal.progress import size
-from ..terminal.ways import is_noteworthy, off_for, price_of, way_of
+from ..terminal.ways import ha_limit_line, is_noteworthy, off_for, pending_lines, price_of, way_of
 from . import page, plan_picture
 
 _HOW = {
@@ -33,6 +33,7 @@ def values(
     """Return what the page shows. :param headroom: percentage of a node's memory that must stay free."""
     window = forecast.text if forecast and not plan["problems"] else ""
     staying = [stay for stay in plan["stays"] if stay["fate"] == "stays"]
+    rows = [*plan["moves"], *plan["stays"]]
     return {
         "plan": plan,
         "title": title(plan),
@@ -45,6 +46,7 @@ def values(
         "moves": [{**move, "note": _note(move)} for move in plan["moves"]],
         "held": [{**stay, "word": _word(stay)} for stay in plan["stays"] if stay["fate"] != "stays"],
         "price": price_of(plan["moves"], plan["stays"]),
+        "shutdown_notes": list(filter(None, [*pending_lines(rows), ha_limit_line(rows)])),
         "old_qemu": [stay for stay in staying if OLD_QEMU in stay["findings"]],
         "quiet": [stay for stay in staying if OLD_QEMU not in stay["findings"]],
         "timeline": plan_picture.timeline(plan, [node.name for node in state.nodes]),

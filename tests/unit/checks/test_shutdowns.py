@@ -186,6 +186,12 @@ def test_the_consents_for_the_gateway_and_the_controller(guest, occasion, onboot
     assert not blocks(stay(guest, {"onboot": onboot}, **where))
 
 
+@pytest.mark.parametrize(("startup", "consents"), [("order=1", {STOPS}), ("down=600", {STOPS, CUT})])
+def test_a_controller_that_is_shut_down_before_ha_migrates_it_would_stay_off(startup, consents):
+    where = {"occasion": Occasion.MIGRATION, "state": managed(CT), "known": {"controller": True}}
+    assert blocks(stay(CT, {"startup": startup}, **where)) == consents
+
+
 def test_an_ha_managed_gateway_comes_back_without_onboot():
     assert not blocks(stay(VM, ROUTER, occasion=Occasion.REBOOT, state=NETWORK | managed()))
 

@@ -72,6 +72,13 @@ def test_names_stay_text(made: Callable[[], str]) -> None:
         width = cells
 
 
+def test_the_page_of_a_plan_has_pending_changes_and_the_limit_of_ha() -> None:
+    plan = plan_upgrade(STATE, UpgradePolicy(only=("pve1",))).as_dict()
+    plan["moves"][0] |= {"pending": ["bios"], "killed_after": 180}
+    html = page.render("plan", plan_page.values(plan, STATE, 10.0))
+    assert "pending changes: bios" in html and "HA kills" in html
+
+
 def test_the_timeline_compares_plan_and_work() -> None:
     task = "UPID:pve1:00000BB1:0003C646:{:08X}:qmigrate:104:root@pam:"
     moves = [

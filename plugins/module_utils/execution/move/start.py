@@ -18,14 +18,14 @@ from ...api.upid import Upid
 from ...checks.nodes import CORDONED, STOPPING
 from ...common.ignoring import ignoring
 from ...model.cluster.resources import Guest
-from ...model.guests.startup import Startup, parse_startup
+from ...model.guests.startup import HA_LIMIT_S, Startup, chosen_limit_s, parse_startup
 from ...model.moves.move import Mode
 from ...work.engine import wait
 from ...work.owner import require_controller
 from ..guest.discs import take_out
 from ..locate import read_resources
 from ..node.cordon import require_not_stopping, require_uncordoned
-from ..power.shutdown import HA_LIMIT_S, chosen_limit_s, may_set_limit, restart_parameters
+from ..power.shutdown import may_set_limit, restart_parameters
 from .handle import MoveHandle
 from .request import MoveRequest, format_storage_map
 

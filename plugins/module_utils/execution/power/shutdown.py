@@ -13,13 +13,11 @@ from ...api.task_list import STOPS, TaskList
 from ...common.quantity import format_duration
 from ...model.cluster.condition import Condition
 from ...model.cluster.resources import Guest
-from ...model.guests.startup import STOP_TIMEOUT_S, Startup, shutdown_limit_s
+from ...model.guests.startup import HA_LIMIT_S, STOP_TIMEOUT_S
 from ...work.steps import ClusterSteps, Steps
 from ..rights import recent_rights, require_privileges
 from .reading import HA_STOP, POLL, Power, failure_of_task, read_power
 
-HA_LIMIT_S = 60
-"""Seconds that HA gives a guest if the request has no time limit."""
 _SLACK_S = 15
 _HA_QUEUE_S = 120
 _HA_WORKER_S = 3600
@@ -27,12 +25,6 @@ _HA_WORKER_S = 3600
 _LOST_ANSWER_S = 15.0
 _KILL = "terminating now with SIG"
 MORE_TIME = "Give it more time with stop_timeout, or with down= in its option startup"
-
-
-def chosen_limit_s(startup: Startup, stop_timeout: float, restart_timeout: float | None = None) -> int:
-    """Return the seconds that the user or the guest's own setting gives a shutdown; 0 for the usual time."""
-    limit_s = shutdown_limit_s(startup, stop_timeout, restart_timeout)
-    return 0 if limit_s == STOP_TIMEOUT_S and startup.down_s <= HA_LIMIT_S else limit_s
 
 
 def patience_s(chosen_s: int) -> int:
@@ -57,7 +49,7 @@ def may_set_limit(session: Session, guest: Guest) -> bool:
 def shut_down(cluster: ClusterSteps, guest: Guest, chosen_s: int) -> Steps:
     """Ask a guest to shut down unless it already does, wait until it is off, and return it as it is then.
 
-    :param chosen_s: the value of :func:`chosen_limit_s`.
+    :param chosen_s: the value of ``chosen_limit_s``.
     :raises MobilityError: the guest still runs, or HA has killed it. The message is a clause about "it".
     """
     session, clock = cluster.session, cluster.session.clock

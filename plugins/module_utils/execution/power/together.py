@@ -11,7 +11,7 @@ from ...api.errors import Lost, MaybeSent, MobilityError, TaskFailed
 from ...api.session import Session
 from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import GuestConfig
-from ...model.guests.startup import Startup, parse_startup, start_groups
+from ...model.guests.startup import Startup, chosen_limit_s, parse_startup, start_groups
 from ...model.records.record import merge_recorded_guests
 from ...model.state import ClusterState
 from ...model.verdicts.storage_servers import storages_served_by_guest, storages_with_disks
@@ -21,7 +21,7 @@ from ...work.steps import ClusterSteps, Steps
 from ..guest.debts import make_debt
 from .booted import agent_answers
 from .comeback import may_go_off_warning
-from .shutdown import chosen_limit_s, shut_down
+from .shutdown import shut_down
 from .start import start_again
 
 

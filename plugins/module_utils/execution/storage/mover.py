@@ -32,7 +32,7 @@ from ...api.task_list import DISK_MOVES, TaskStatus
 from ...api.upid import Upid
 from ...common.ignoring import log_ignored
 from ...model.guests.guest_config import GuestConfig, parse_guest_config
-from ...model.guests.startup import parse_startup
+from ...model.guests.startup import chosen_limit_s, parse_startup
 from ...model.storage.disk import Disk
 from ...work.owner import require_controller
 from ...work.record import Records
@@ -44,7 +44,7 @@ from ..move.start import find_started_task
 from ..power.booted import agent_answers, await_boot
 from ..power.comeback import bring_back
 from ..power.owed import OwedStarts
-from ..power.shutdown import chosen_limit_s, shut_down
+from ..power.shutdown import shut_down
 from . import outcome as disk_outcome
 from .in_progress import adopt_or_await_task, find_running_disk_move, ha_conflict_error, ha_will_start
 from .new_id import StorageIdChange, describe_current_ids

@@ -14,6 +14,8 @@ from ..cluster.resources import Guest
 
 STOP_TIMEOUT_S = 180
 """Seconds that a guest has to shut down unless something says otherwise, as when its node reboots."""
+HA_LIMIT_S = 60
+"""Seconds that HA gives a guest if the request has no time limit."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,6 +44,12 @@ def shutdown_limit_s(startup: Startup, stop_timeout: float, restart_timeout: flo
     :param restart_timeout: the limit that the user has given for restart migrations, if this is one.
     """
     return int(restart_timeout or max(stop_timeout, startup.down_s))
+
+
+def chosen_limit_s(startup: Startup, stop_timeout: float, restart_timeout: float | None = None) -> int:
+    """Return the seconds that the user or the guest's own setting gives a shutdown; 0 for the usual time."""
+    limit_s = shutdown_limit_s(startup, stop_timeout, restart_timeout)
+    return 0 if limit_s == STOP_TIMEOUT_S and startup.down_s <= HA_LIMIT_S else limit_s
 
 
 def start_groups(

@@ -10,7 +10,7 @@ from functools import cached_property
 
 from ..cluster.resources import Guest
 from ..guests.guest_config import GuestConfig
-from ..guests.startup import STOP_TIMEOUT_S, parse_startup, shutdown_limit_s
+from ..guests.startup import HA_LIMIT_S, STOP_TIMEOUT_S, Startup, chosen_limit_s, parse_startup, shutdown_limit_s
 from ..state import ClusterState
 
 
@@ -79,6 +79,19 @@ class GuestShutdown:
     @property
     def limit_s(self) -> int:
         """The seconds that the guest has to shut down."""
+        return shutdown_limit_s(*self._limits)
+
+    @property
+    def is_one_task(self) -> bool:
+        """Whether Proxmox VE shuts the guest down, migrates it and starts it, all on one request.
+
+        It does that for containers. But HA takes no time limit for that, so one with more time is shut down first.
+        """
+        is_first = self.managed and chosen_limit_s(*self._limits) > HA_LIMIT_S
+        return self.occasion is Occasion.MIGRATION and self.guest.type == "lxc" and not is_first
+
+    @property
+    def _limits(self) -> tuple[Startup, float, int | None]:
         config = self.state.config(self.guest.vmid)
         startup = parse_startup(config.startup if config is not None else None)
-        return shutdown_limit_s(startup, self.terms.stop_timeout, None if self.stays else self.terms.restart_timeout)
+        return startup, self.terms.stop_timeout, None if self.stays else self.terms.restart_timeout
