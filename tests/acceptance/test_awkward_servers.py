@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Linux servers that are slow to shut down, or use their ISO. Each tells after a boot whether its shutdown was clean."""
+"""Linux servers that shut down slowly, or use their ISO. After a boot, each tells if its shutdown was clean."""
 
 from __future__ import annotations
 
