@@ -98,11 +98,13 @@ def test_a_vm_runs_on_its_target_if_its_replication_job_cannot_be_turned_round()
 
 
 def test_status_names_a_container_that_a_failed_move_has_left_off():
-    lab = alive({100: VM | {"type": "ct"}}, faults=[{"task": "vzmigrate", "phase": "start", "effect": "fail"}])
+    faults = [{"task": "vzmigrate", "phase": "start", "effect": "fail"}, {"task": "vzstart", "effect": "fail"}]
+    lab = alive({100: VM | {"type": "ct"}}, faults=faults)
     assert call(lab, *MOVES[0]).failed
     assert left(lab) == [(100, "guest-left-off")]
+    lab.cluster.faults.clear()
     for action in ("start", "shutdown"):
-        lab.post(f"/nodes/pve2/lxc/100/status/{action}")
+        lab.post(f"/nodes/{lab.cluster.fs.vmlist[100].node}/lxc/100/status/{action}")
         lab.advance(30)
     assert left(lab) == []
 

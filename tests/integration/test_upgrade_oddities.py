@@ -199,7 +199,7 @@ def test_no_guest_is_said_to_stay_off_after_a_shutdown_has_failed(start):
     stuck = {"task": "qmshutdown", "vmid": 120, "effect": {"fail": "no luck"}}
     lab = start(faults=[stuck], guests=GPU["guests"] | {121: VM | {"usb0": "host=1-1"}})
     before, error = operator_state(lab), job(lab).run().error
-    assert "120 gpu: it did not shut down" in error
+    assert "120 gpu: it could not be shut down: no luck" in error
     assert ("state=restored" in error, operator_state(lab)) == (False, before)
 
 

@@ -118,7 +118,8 @@ def test_a_guest_is_only_shut_down_if_that_is_needed_and_allowed(kind, renamed, 
 def test_a_vm_that_is_off_is_only_started_if_a_move_may_have_shut_it_down(noted, monkeypatch):
     monkeypatch.setattr(shutdown.read, "is_running", lambda *_given: False)
     monkeypatch.setattr(shutdown, "was_stopped_by_earlier_run", lambda *_given, unmoved: True)
-    monkeypatch.setattr(shutdown, "has_shutdown_note", lambda *_given: noted)
+    monkeypatch.setattr(shutdown, "Records", Mock())
+    monkeypatch.setattr(shutdown, "has_note", lambda *_given: noted)
     work = disk_work(renamed=False)
     work.steps[0].offline = True
     shutdown.plan_shutdown(None, work, Mock(disks=()), TaskList())
