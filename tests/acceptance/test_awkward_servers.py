@@ -44,6 +44,12 @@ def grant_for_pinned_auto(user, playbook):
     user.grant(*user.manual.features(playbook, "pinned=stop", "eject", "ha"))
 
 
+def boot_in_turn(stage, *places):
+    """On a node without KVM, systems that boot together make further starts time out."""
+    for place in places:
+        stage.start(place)
+
+
 def node_of(stage, vmid):
     return stage.judge.places()[vmid].split("/")[2]
 
@@ -59,7 +65,8 @@ def is_running(stage, vmid):
 @pytest.mark.covers("evacuate_node")
 def test_slow_servers_under_ha_get_their_time_and_a_mounted_iso_stays_in(stage, node, user, judge):
     restarting, staying, mounted, forgotten = range(9180, 9184)
-    stage.start(
+    boot_in_turn(
+        stage,
         create_restarting(stage, restarting, SLOW_S),
         stage.create_server(staying, "staying", ONLY_HERE, shutdown_s=SLOW_S),
         create_with_iso(stage, mounted, "mounted"),
@@ -109,7 +116,8 @@ def test_a_kill_by_ha_fails_the_run_and_a_late_server_is_started_by_the_next(clu
 @pytest.mark.covers("rolling_upgrade")
 def test_the_node_reboots_and_its_servers_come_back_without_the_controller(cluster, stage, node, user, judge):
     plain, managed = 9186, 9187
-    stage.start(
+    boot_in_turn(
+        stage,
         stage.create_server(plain, "plain", ONLY_HERE, shutdown_s=SLOW_S, onboot=1),
         stage.create_server(managed, "managed", ONLY_HERE, shutdown_s=SLOW_S),
     )

@@ -36,7 +36,8 @@ def a_container_is_moved_to_where_it_cannot_start(proof):
     nodes = {"pve1": {"network": {"vmbr0": {"address": "10.0.0.11/24"}, "vmbr7": {}}}, "pve2": {}, "pve3": {}}
     lab = cluster({100: CONTAINER | {"net": "vmbr7"}}, nodes=nodes)
     applied(lab, ON_PVE2, accept=[] if proof.stays else ["bridge-missing"])
-    return running(lab.cluster) == set()
+    assert running(lab.cluster) == {100}, "the container has not gone back"
+    return bool(lab.get("/nodes/pve2/tasks", {"typefilter": "vzstart", "errors": 1}))
 
 
 def a_move_within_its_limit_is_cancelled(proof):
