@@ -141,6 +141,13 @@ def restart_units(cluster: Cluster, node: Node, words: list[str]) -> None:
         daemons.daemon_restart(cluster, node)
 
 
+@shell_command("systemctl is-system-running")
+def is_system_running(_cluster: Cluster, node: Node, _words: list[str]) -> str:
+    if node.shutting_down:
+        raise Exit(1, "stopping\n")
+    return "running\n"
+
+
 @shell_command("systemctl reboot")
 def systemctl_reboot(cluster: Cluster, node: Node, _words: list[str]) -> None:
     shut_down(cluster, node, "reboot")

@@ -157,8 +157,8 @@ def _forget(cluster: Cluster, node: Node, patterns: list[str], state: str) -> No
 
 @shell_command("systemctl stop")
 def stop_units(cluster: Cluster, node: Node, patterns: list[str]) -> None:
-    """Only the units of ``systemd-run``, by a pattern."""
-    if not all("*" in pattern for pattern in patterns):
+    """Only the units of ``systemd-run``, by name or by a pattern."""
+    if not all("*" in pattern or pattern in transient_units(cluster, node) for pattern in patterns):
         raise BadOrder(f"The lab only stops units of systemd-run, so nothing was stopped on {node.name}.")
     _forget(cluster, node, patterns, "active")
 

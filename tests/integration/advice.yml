@@ -144,17 +144,16 @@ execution/offsite/restore_guest.py:
   ha-manager remove: test_advice_elsewhere::test_a_guest_that_ha_may_still_start
   zfs rename: test_offsite_restore::test_an_old_replica_is_kept_and_the_remedy_works
   zfs set: test_advice_elsewhere::test_a_restored_disk_that_stayed_thin
-execution/power/comeback.py:
-  qm|pct start: test_power::test_the_command_for_a_late_guest_starts_it
 execution/power/reboot.py:
   ha-manager set --state started: sent
   qm stop: sent
   qm wait --timeout: sent
+  qm|pct stop: test_power::test_the_command_for_a_vm_that_ignores_its_button_lets_the_upgrade_go_on
   qm|pct shutdown --timeout: sent
   qm|pct start: sent
   systemctl reboot: sent
   systemctl start: sent
-  systemctl stop: sent
+  systemctl stop: test_power::test_the_command_for_a_vm_that_ignores_its_button_lets_the_upgrade_go_on
 execution/packages/apt.py:
   apt-get -s: looks
 execution/packages/boot_loader.py:

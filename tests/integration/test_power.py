@@ -153,6 +153,29 @@ def test_the_command_for_a_late_guest_starts_it():
     assert works(lab, 100)
 
 
+@pytest.mark.parametrize(
+    ("name", "options", "features"),
+    [
+        ("move_disk", {"guest": 100, "storage": "local-lvm", "disk": "all", "allow_stop": True}, ["move_disk", "stop"]),
+        ("drain", {"node": "pve1", "stop_timeout": "2m"}, ["drain", "stop"]),
+    ],
+)
+def test_a_late_container_that_ha_has_given_up_is_named_with_its_command(name, options, features):
+    lab = start({100: CONTAINER | {"ha": True, "shutdown": "500s"}})
+    result = task(lab, name, **options, features=features)
+    lab.advance(600)
+    assert [row["id"] for row in succeeds(lab, "status_info")["left_behind"]] == ["guest-left-off"]
+    paste(lab, "pve1", printed(" ".join([result["msg"], *result.get("warnings", ())]), "ha-manager set"))
+    assert works(lab, 100)
+
+
+def test_a_container_that_is_too_slow_for_ha_is_shut_down_once():
+    lab = start({100: CONTAINER | {"ha": True, "shutdown": "500s"}})
+    message = task(lab, "drain", node="pve1", stop_timeout="10m", features=["drain"])["msg"]
+    assert "did not shut down in time" in message and "feature stop" in message
+    assert len(tasks(lab, "vzshutdown", 100)) == 1
+
+
 def test_a_guest_that_its_user_stops_days_later_stays_off():
     lab = start({100: OTHER_VENDOR | {"shutdown": "never"}})
     assert task(lab, "drain", **AUTO)["failed"]
@@ -222,6 +245,14 @@ def test_a_guest_that_does_not_start_goes_back_and_none_follows_it(guest):
     assert "no such device" in result["msg"]
     assert hardware(lab) == before
     assert sorted(len(tasks(lab, "vzmigrate", vmid) + tasks(lab, "qmigrate", vmid)) for vmid in (100, 101)) == [0, 2]
+
+
+def test_a_vm_goes_back_to_its_storage_from_the_one_that_was_named_for_all_disks():
+    lab = start({100: WITH_SNAPSHOT})
+    before = hardware(lab)
+    fail(lab, "qmstart", 100, 1)
+    assert task(lab, "migrate", guest=100, target="pve2", mode="restart", target_storage="zfs2")["failed"]
+    assert hardware(lab) == before
 
 
 def test_a_failed_start_under_ha_names_its_cause_and_holds_nobody_up():
@@ -296,6 +327,33 @@ def test_the_node_starts_its_guests_again_if_one_does_not_shut_down(shutdown):
         upgrade(lab)
     lab.advance(900)
     assert (hardware(lab), lab.cluster.nodes["pve1"].boot_time) == (before, booted)
+
+
+@pytest.mark.parametrize("shutdown", ["400s", "500s"])
+def test_the_node_revives_a_container_that_ha_has_given_up(shutdown):
+    lab = start({200: BOUND | {"ha": True, "shutdown": shutdown}})
+    with pytest.raises(Killed), killed_when_the_node_takes_over():
+        upgrade(lab)
+    lab.advance(1500)
+    assert works(lab, 200)
+
+
+def test_giving_up_waits_for_the_step_and_starts_its_guests():
+    lab = start({100: WITH_DONGLE | {"shutdown": "900s", "startup": "order=1,down=1200"}, 200: BOUND})
+    with pytest.raises(Killed), killed_when_the_node_takes_over():
+        upgrade(lab)
+    assert not upgrade(lab, state="abandoned", take_over=True).error
+    lab.advance(1500)
+    assert works(lab, 100) and works(lab, 200)
+
+
+def test_the_command_for_a_vm_that_ignores_its_button_lets_the_upgrade_go_on():
+    lab = start({100: WITH_DONGLE | {"shutdown": "never"}})
+    error = upgrade(lab).error
+    assert "got timeout" in error
+    paste(lab, "pve1", printed(error, "systemctl stop"))
+    assert not upgrade(lab).error
+    assert works(lab, 100) and not records(lab)
 
 
 def test_the_run_waits_for_a_router_that_reboots_with_its_node():

@@ -51,6 +51,12 @@ def test_a_guest_that_stays_on_is_watched_and_no_later_group_is_touched(tmp_path
     assert not [line for line in log if line.startswith("systemctl") or "100" in line]
 
 
+def test_a_guest_that_ha_has_given_up_is_disabled_first(tmp_path):
+    run(tmp_path, "lxc-wait*", "*--state started")
+    states = [line.split()[-1] for line in (tmp_path / "log").read_text().splitlines() if "--state" in line]
+    assert states == ["started", "disabled", "started"]
+
+
 @pytest.mark.parametrize("failing", ["systemctl stop*", "systemctl reboot"])
 def test_a_reboot_that_fails_starts_everything_again(tmp_path, failing):
     status, log = run(tmp_path, failing)

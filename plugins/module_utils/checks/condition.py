@@ -10,7 +10,7 @@ from dataclasses import replace
 from ..common.quantity import format_short_list
 from ..model.cluster.condition import IO_ERROR, Condition
 from ..model.cluster.resources import Guest
-from ..model.guests.start_command import start_command
+from ..model.guests.start_command import MOVE_LOCKS, start_command
 from ..model.moves.move import MoveFacts
 from ..model.verdicts.final_state import describe_down_state
 from .finding import Finding, Kind, Severity, finding
@@ -66,8 +66,8 @@ def stranded_finding(guest: Guest) -> Finding:
 
 
 def _unlock_advice(guest: Guest) -> str:
-    """Return a sentence on removing the lock of a migration first; empty if there is no such lock."""
-    if guest.lock != "migrate":
+    """Return a sentence on removing the lock of a move first; empty if there is no such lock."""
+    if guest.lock not in MOVE_LOCKS:
         return ""
     return f". It is locked, so first {stale_lock_remedy(guest, guest.lock)}"
 
@@ -94,12 +94,12 @@ def maybe_left_paused_finding(guest: Guest) -> Finding:
 
 
 def left_off_finding(guest: Guest) -> Finding:
-    """Return the warning for a guest that was shut down for a move and is still off."""
+    """Return the warning for a guest that a run has shut down, and that is still off."""
     return finding(
         Severity.WARN,
         "guest-left-off",
-        f"{guest.label} was shut down for a move, and is still off on {guest.node}",
-        f"unless that move is still running, start it there ({start_command(guest)}){_unlock_advice(guest)}",
+        f"{guest.label} was shut down by a run, and is still off on {guest.node}",
+        f"unless that run is still at work, start it there ({start_command(guest)}){_unlock_advice(guest)}",
         guest=guest.vmid,
         node=guest.node,
     )

@@ -52,6 +52,7 @@ class MoveHandle:
     :ivar ha_starts: whether HA was told to start those guests when they have arrived.
     :ivar agent: whether the guest agent has answered before the shutdown.
     :ivar in_budget: whether ``max_down`` counts on the guest.
+    :ivar copied_from: the storages from which volumes are copied, for the way back.
     """
 
     vmid: int
@@ -92,6 +93,7 @@ class MoveHandle:
     ha_starts: bool = False
     agent: bool = False
     in_budget: bool = False
+    copied_from: list[str] = field(default_factory=list)
 
     @classmethod
     def of(cls, guest: Guest, target: str, *, mode: Mode, was_running: bool, ha: bool) -> MoveHandle:

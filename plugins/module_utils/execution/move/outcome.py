@@ -31,7 +31,9 @@ from .verdict import MoveState, MoveVerdict
 CANCELLING = 30.0
 """Seconds to wait for the end of a task that was cancelled."""
 _STATES = {Condition.RUNNING: " and runs", Condition.UNKNOWN: ", where its state could not be read"}
-_WHY_OVERRULED = "perhaps for ha-auto-rebalance; the journal of pve-ha-crm on the HA master has the reason"
+_WHY_OVERRULED = (
+    "perhaps after failed starts, or for ha-auto-rebalance; the journal of pve-ha-crm on the HA master has the reason"
+)
 
 
 def initial_result(decision: MoveDecision) -> dict[str, Any]:

@@ -327,6 +327,7 @@ def _choose_target(session: Session, request: MoveRequest, around: MoveContext, 
     moving = MoveHandle.of(guest, facts.target.name, mode=mode, was_running=before.running, ha=facts.managed)
     moving.since = ha.timestamp if ha is not None else 0
     moving.storage_map = facts.needed_storage_map
+    moving.copied_from = sorted({volume.disk.storage or "" for volume in facts.volumes if volume.copied})
     moving.discs = dict(facts.discs)
     if facts.config is not None:
         moving.stop_timeout = parse_startup(facts.config.startup).down_s

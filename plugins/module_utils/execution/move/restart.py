@@ -13,7 +13,8 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from ...api import read
-from ...api.errors import MaybeSent, MobilityError, PermissionDenied, TaskFailed, TransientError
+from ...api.errors import ApiError, MaybeSent, MobilityError, PermissionDenied, TaskFailed, TransientError
+from ...api.task_list import STOPS, guest_history
 from ...api.upid import Upid
 from ...common.ignoring import ignoring
 from ...model.cluster.resources import Guest
@@ -26,7 +27,7 @@ from ..power.booted import agent_answers, await_boot
 from ..power.comeback import bring_back, commands_to_start, may_go_off_warning
 from ..power.owed import OwedStarts
 from ..power.reading import is_stuck_container, read_power
-from ..power.shutdown import MORE_TIME, shut_down
+from ..power.shutdown import MORE_TIME, may_set_limit, shut_down
 from ..power.start import QUEUED_S, await_power, failed_start_error, request_start
 from .follow import POLL, MoveFollower
 from .handle import MoveHandle
@@ -243,7 +244,7 @@ class RestartFollower(MoveFollower):
     def _recover(self, cluster: ClusterSteps, error: MobilityError) -> Steps:
         """Start the guest after a failure, and raise that. Return instead if the guest serves on its target."""
         moving = self.moving
-        if moving.type == "lxc" and any(map(is_stuck_container, self.lines)):
+        if moving.type == "lxc" and (yield from cluster.ask(self._is_container_late)):
             yield from self._report_late_container(cluster, error)
         if moving.ha and not moving.shutdowns:
             # HA starts its own containers.
@@ -258,9 +259,20 @@ class RestartFollower(MoveFollower):
         sentences += yield from self._start_partners(cluster)
         yield from self._fail(cluster, error, sentences)
 
+    def _is_container_late(self) -> bool:
+        """Whether the migration has failed at its container's shutdown. HA has a task of its own for that."""
+        moving = self.moving
+        if moving.ha and not moving.shutdowns:
+            with ignoring(ApiError):
+                shutdowns = guest_history(self.session, moving.vmid, moving.source).of_type(*STOPS).since(moving.since)
+                return any(is_stuck_container(task.exitstatus or "") for task in shutdowns)
+        return any(map(is_stuck_container, self.lines))
+
     def _report_late_container(self, cluster: ClusterSteps, error: MobilityError) -> Steps:
         """Add to the error that a container has not shut down in time. Another target would not help."""
         error.message += f" It did not shut down in time. {MORE_TIME}."
+        if self.moving.ha and not (yield from cluster.ask(may_set_limit, self.session, self.moving.guest)):
+            error.message += " Under HA, that needs a token with the feature stop."
         error.details["retry"] = False
         guest = yield from cluster.ask(read_guest_now, self.session, self.moving.vmid)
         if guest is not None and guest.running and not self.moving.ha and self.moving.task:
@@ -304,6 +316,11 @@ class RestartFollower(MoveFollower):
                 self.notes += yield from bring_back(cluster, guest, self.owed)
         except NotOwner:
             raise
+        except PermissionDenied as problem:
+            cause = failed_start_error(self.session, guest.vmid, {guest.node})
+            if cause.details.get("task"):
+                problem.message = f"{cause.message} It was not tried again: {problem.message}"
+            yield from self._go_back(cluster, problem)
         except MobilityError as problem:
             yield from self._go_back(cluster, problem)
         sentences = yield from self._start_partners(cluster)

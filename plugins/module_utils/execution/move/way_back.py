@@ -29,10 +29,8 @@ def migrate_back(cluster: ClusterSteps, moving: MoveHandle, guest: Guest, owed: 
         yield from leave_ha_error(cluster, guest)
     if guest.node == moving.source:
         return
-    if "" in moving.storage_map or len(set(moving.storage_map.values())) < len(moving.storage_map):
-        raise TaskFailed("target_storage does not say which storage each disk had. Migrate it with target_storage.")
     back = MoveHandle.of(guest, moving.source, mode=Mode.OFFLINE, was_running=False, ha=moving.ha)
-    back.storage_map = {target: source for source, target in moving.storage_map.items()}
+    back.storage_map = _storages_back(moving)
     back.since = read.cluster_time(session, guest.node) or 0
     back.asked_at = session.clock.monotonic()
     kept: dict[str, Any] = {
@@ -44,3 +42,12 @@ def migrate_back(cluster: ClusterSteps, moving: MoveHandle, guest: Guest, owed: 
     follower = MoveFollower(session, back)
     while not (yield from cluster.ask(follower.follow_task)):
         yield POLL
+
+
+def _storages_back(moving: MoveHandle) -> dict[str, str]:
+    """Return the storage map that undoes the one of a move."""
+    sources = {*moving.copied_from, *moving.storage_map} - {""}
+    back = {moving.storage_map.get(source, moving.storage_map.get("", source)): source for source in sorted(sources)}
+    if len(back) < len(sources) or (moving.storage_map and not sources):
+        raise TaskFailed("its disks came from several storages, and are on one now. Migrate it with target_storage.")
+    return back if moving.storage_map else {}

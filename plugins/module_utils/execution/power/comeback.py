@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 
 from ...api.errors import MobilityError
 from ...api.session import Session
@@ -39,8 +40,8 @@ def bring_back(cluster: ClusterSteps, guest: Guest, owed: OwedStarts, discs: Map
         except MobilityError as error:
             warnings.append(f"{guest.label} may start without {describe_discs(discs)}: {error.message}")
     power: Power = yield from start_again(cluster, guest, owed.check)
-    # HA starts its guests again by itself.
-    if power.unfinished_shutdown_at and not power.guest.managed:
+    # HA starts its guests again by itself, unless the failed shutdown has made it give them up.
+    if power.unfinished_shutdown_at and power.guest.hastate in (None, "error"):
         warnings += yield from cluster.ask(owed.keep, power.guest, power.unfinished_shutdown_at)
         warnings.append(may_go_off_warning(power.guest))
     else:
@@ -50,10 +51,9 @@ def bring_back(cluster: ClusterSteps, guest: Guest, owed: OwedStarts, discs: Map
 
 def may_go_off_warning(guest: Guest) -> str:
     """Return the sentences about a guest that runs after a failed shutdown."""
-    tool = "qm" if guest.type == "qemu" else "pct"
     return (
         f"{guest.label} may still go off, so its start stays owed to the next run. To start it yourself then, run on"
-        f" {guest.node}: {tool} start {guest.vmid}."
+        f" {guest.node}: {start_command(replace(guest, status='stopped'))}."
     )
 
 

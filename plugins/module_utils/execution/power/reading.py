@@ -64,7 +64,7 @@ class Power:
 
 def is_stuck_container(line: str) -> bool:
     """Whether a line of a migration's log says that its container has not shut down in time."""
-    return "container did not stop" in line or "running container can only be migrated in restart mode" in line
+    return "container did not stop" in line
 
 
 def read_power(session: Session, guest: Guest) -> Power:

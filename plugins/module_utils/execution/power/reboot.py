@@ -10,11 +10,14 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Sequence
+from dataclasses import replace
 
 from ...api.errors import MobilityError, NodeUnreachable
 from ...api.session import Session
 from ...common.ignoring import log_ignored
 from ...model.cluster.condition import Condition
+from ...model.cluster.resources import Guest
+from ...model.guests.start_command import start_command
 from ...model.guests.startup import STOP_TIMEOUT_S
 from ..node.host import Host
 from .shutdown import patience_s
@@ -26,6 +29,7 @@ LATE_S = 900
 """Seconds for which the node waits for a guest that has not shut down in time, in order to start it again."""
 _HA_QUEUE_S = 60
 _HA_ROUND_S = 12
+_SSH_FAILED = 255
 
 
 def reboot_script(groups: Sequence[Sequence[Shutdown]]) -> str:
@@ -81,7 +85,9 @@ def _start_command(item: Shutdown) -> str:
     """Return the command that starts a guest now, or else as soon as it has gone off."""
     guest = item.guest
     if guest.managed:
-        return f"ha-manager set {guest.sid} --state started"
+        # After a failed shutdown, HA has given the guest up, and only takes the state "disabled".
+        revive = start_command(replace(guest, hastate="error"))
+        return f"{{ ha-manager set {guest.sid} --state started || {{ {revive}; }}; }}"
     start = f"{_tool(item)} start {guest.vmid}"
     later = shlex.quote(f"{_wait_command(item, LATE_S)} && {start}")
     delay = f"; sleep {item.startup.up_s}" if item.startup.up_s else ""
@@ -109,16 +115,26 @@ def start_step(session: Session, host: Host, node: str, groups: Sequence[Sequenc
 
 
 def state_of_step(session: Session, host: Host, node: str) -> str:
-    """Return ``active`` or ``failed``, or else ``inactive``; empty if the node does not answer.
+    """Return ``active``, also while the node goes down, ``failed`` or ``inactive``; empty if it does not answer.
 
     :param host: the shell of any node.
     """
     try:
-        state = host.run_on(session, node, ["systemctl", "is-active", UNIT])[0].text.strip()
+        unit, system = host.run_on(session, node, ["systemctl", "is-active", UNIT], ["systemctl", "is-system-running"])
     except MobilityError as error:
         log_ignored(error)
         return ""
-    return state if state in ("active", "failed", "inactive") else ""
+    state = unit.text.strip()
+    if system.text.strip() == "stopping":
+        return "active"
+    # The node may have stopped answering between the two commands.
+    return state if state in ("active", "failed", "inactive") and system.rc != _SSH_FAILED else ""
+
+
+def command_to_stop(guest: Guest) -> str:
+    """Return the commands that stop a guest by force after a failed step, without the node starting it again."""
+    tool = "qm" if guest.type == "qemu" else "pct"
+    return f"systemctl stop {_LATE_UNIT}-{guest.vmid}; {tool} stop {guest.vmid}"
 
 
 def forget_step(host: Host) -> None:

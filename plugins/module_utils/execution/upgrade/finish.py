@@ -6,7 +6,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from ...api.errors import ApiError, Blocked, Invalid, MobilityError, TaskFailed
+from ...api.errors import ApiError, Blocked, Invalid, MobilityError, TaskFailed, TimedOut
 from ...common.ignoring import ignoring, log_ignored
 from ...common.quantity import format_count, format_short_list
 from ...compat.upgrade import is_unfinished_state
@@ -18,7 +18,7 @@ from ...work.record import Lease
 from ..executor.ha_rules import still_disabled_warnings
 from ..guest.changes import describe_changes, read_isos, undo_changes
 from ..power.recorded import start_left_off
-from . import batches, canary, drain_hooks, guests, homes, lock_pool, moves, service, versions
+from . import batches, canary, drain_hooks, guests, homes, lock_pool, moves, service, staying, versions
 from .baseline import require_healthy_as_before
 from .effect import describe_old_code
 from .journal import read_journal, writable, write_journal
@@ -157,6 +157,10 @@ def abandon(task: UpgradeTask) -> dict[str, Any]:
             say(f"  {name} would {fate}.")
         return {"changed": True, "left": []}
     run = acquire(task, found)
+    for name in run.progress.open:
+        # A shutdown cannot be taken back, and the reboot after it would leave guests off.
+        with ignoring(TaskFailed, TimedOut):
+            staying.follow_earlier_step(run, name)
     with ignoring(TaskFailed):
         # The guests that ran before and do not run now are listed below.
         start_left_off(run.session, run.lease, task.report)

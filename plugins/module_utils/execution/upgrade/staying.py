@@ -9,6 +9,7 @@ from dataclasses import replace
 from functools import partial
 
 from ...api.errors import ApiError, TaskFailed, TimedOut
+from ...api.task_list import STOPS
 from ...common.ignoring import ignoring
 from ...common.quantity import format_duration, format_short_clauses
 from ...model.cluster.resources import Guest
@@ -76,21 +77,35 @@ def reboot_with_guests(run: UpgradeRun, name: str) -> bool:
 
     :raises TaskFailed: a guest has not shut down, so the node has started the others again.
     """
-    groups: list[list[Shutdown]] = []
-    if reboot.state_of_step(run.session, run.host, name) != "active":
-        shutdowns = _shutdowns(run, name)
-        groups = shutdowns.cluster.run(shutdowns.admit(), f"a task on a guest of {name}")
-        _require_none_failed(run, name, shutdowns.state)
-        if not groups:
-            return False
-        service.set_noout(run, [name])
-        everyone = [item for group in groups for item in group]
-        run.session.retry(lambda: record_starts(run.session, run.lease, everyone))
-        _announce(run, name, [item.guest for item in everyone])
-        # The lease cannot be renewed while a router is off.
-        run.save(lease_s=round(reboot.longest_s(groups) + run.request.back_timeout))
-        reboot.start_step(run.session, run.host, name, groups)
-    _follow_step(run, name, reboot.longest_s(groups) + run.request.back_timeout)
+    shutdowns = _shutdowns(run, name)
+    groups: list[list[Shutdown]] = shutdowns.cluster.run(shutdowns.admit(), f"a task on a guest of {name}")
+    _require_none_failed(run, name, shutdowns.state)
+    if not groups:
+        return False
+    service.set_noout(run, [name])
+    everyone = [item for group in groups for item in group]
+    run.session.retry(lambda: record_starts(run.session, run.lease, everyone))
+    _announce(run, name, [item.guest for item in everyone])
+    seconds = reboot.longest_s(groups) + run.request.back_timeout
+    # The lease cannot be renewed while a router is off.
+    run.save(lease_s=round(seconds))
+    reboot.start_step(run.session, run.host, name, groups)
+    _follow_step(run, name, seconds)
+    return True
+
+
+def follow_earlier_step(run: UpgradeRun, name: str) -> bool:
+    """Wait for the step that an interrupted run has handed to the node, and return whether one was in progress.
+
+    :raises TaskFailed: a guest has not shut down, so the node has started the others again.
+    """
+    is_handed_over = any(debt.node == name for debt in run.lease.record.stopped)
+    node = run.progress.nodes[name]
+    if not (is_handed_over and node.staying and node.step is NodeStep.RESTART):
+        return False
+    if reboot.state_of_step(run.session, run.host, name) not in ("active", ""):
+        return False
+    _follow_step(run, name, run.request.back_timeout)
     return True
 
 
@@ -124,16 +139,18 @@ def _follow_step(run: UpgradeRun, name: str, seconds: float) -> None:
 
 def _why_step_failed(run: UpgradeRun, name: str) -> str:
     """Return the sentences about the guests that have kept the node from rebooting."""
-    causes = []
+    causes, commands = [], []
     for guest in guests_of(run, name):
         power = run.session.retry(partial(read_power, run.session, guest))
         if power.unfinished_shutdown_at:
-            why = failure_of_task(run.session, power.history.since(power.unfinished_shutdown_at))
+            why = failure_of_task(run.session, power.history.of_type(*STOPS).since(power.unfinished_shutdown_at))
             causes.append(f"{guest.label} did not shut down ({why})")
+            commands += [] if guest.managed else [reboot.command_to_stop(guest)]
     if not causes:
         return f"Its guests were started again. The cause is in its journal: journalctl -u {reboot.UNIT}."
     late = f"If it goes off within {format_duration(reboot.LATE_S)}, {name} starts it again"
-    return f"{format_short_clauses(causes)}, so the other guests were started again. {late}. {MORE_TIME}."
+    by_force = f" If it ignores the request, cut its power on {name}: {'; '.join(commands)}." if commands else ""
+    return f"{format_short_clauses(causes)}, so the other guests were started again. {late}. {MORE_TIME}.{by_force}"
 
 
 def _shutdowns(run: UpgradeRun, name: str) -> Shutdowns:
