@@ -160,7 +160,7 @@ def abandon(task: UpgradeTask) -> dict[str, Any]:
     for name in run.progress.open:
         # A shutdown cannot be taken back, and the reboot after it would leave guests off.
         with ignoring(TaskFailed, TimedOut):
-            staying.follow_earlier_step(run, name)
+            staying.await_earlier_step(run, name)
     with ignoring(TaskFailed):
         # The guests that ran before and do not run now are listed below.
         start_left_off(run.session, run.lease, task.report)

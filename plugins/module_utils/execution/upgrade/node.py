@@ -124,9 +124,7 @@ def _run_node_packages(run: UpgradeRun, name: str, state: str) -> dict[str, Any]
 def start_restart(run: UpgradeRun, name: str) -> None:
     """Request the node's restart if it is due, without waiting, so that those of a round overlap."""
     node = run.progress.nodes[name]
-    if "restart" in run.request.hooks or node.step is not NodeStep.RESTART:
-        return
-    if staying.follow_earlier_step(run, name) or not _restart_is_due(run, name):
+    if "restart" in run.request.hooks or node.step is not NodeStep.RESTART or not _restart_is_due(run, name):
         return
     run.require_lease()
     if node.staying and (staying.reboot_with_guests(run, name) or _has_restarted(run, name)):

@@ -158,6 +158,8 @@ def _resume_round(run: UpgradeRun) -> None:
     _announce(run, "Finishing", progress.open)
     for name in progress.open:
         node = progress.nodes[name]
+        with run.failing(name):
+            staying.await_earlier_step(run, name)
         node.step = next_step(node, probe_node(task, name, but=node.staying))
         run.note(name, at=now, round=now)
     run.save()

@@ -94,19 +94,14 @@ def reboot_with_guests(run: UpgradeRun, name: str) -> bool:
     return True
 
 
-def follow_earlier_step(run: UpgradeRun, name: str) -> bool:
-    """Wait for the step that an interrupted run has handed to the node, and return whether one was in progress.
+def await_earlier_step(run: UpgradeRun, name: str) -> None:
+    """Wait for the step that an interrupted run has handed to the node, if that is in progress.
 
     :raises TaskFailed: a guest has not shut down, so the node has started the others again.
     """
-    is_handed_over = any(debt.node == name for debt in run.lease.record.stopped)
     node = run.progress.nodes[name]
-    if not (is_handed_over and node.staying and node.step is NodeStep.RESTART):
-        return False
-    if reboot.state_of_step(run.session, run.host, name) not in ("active", ""):
-        return False
-    _follow_step(run, name, run.request.back_timeout)
-    return True
+    if node.staying and node.step is NodeStep.RESTART and reboot.state_of_step(run.session, run.host, name) == "active":
+        _follow_step(run, name, run.request.back_timeout)
 
 
 def _follow_step(run: UpgradeRun, name: str, seconds: float) -> None:
