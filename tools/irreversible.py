@@ -294,6 +294,7 @@ HARMLESS = {
         "checks/remote.py:judge_guest destroy",
         "execution/imports/importing.py:_locked_error unlock",
         "execution/offsite/restore.py:attempt destroy",
+        "execution/power/reboot.py:command_to_stop stop",
         "execution/recovery/backups.py:_restore_command destroy rm",
         "execution/recovery/retired.py:_leftover_files rm",
         "execution/remote/settle.py:_run_or_suggest destroy",
@@ -316,6 +317,10 @@ HARMLESS = {
         "planning/storage/zfs_standard.py:_plan_disk_moves delete=",
         "planning/upgrade/onboot.py:with_onboot unlock",
         "work/record.py:problems DELETE",
+    ),
+    "Our own transient unit of systemd, which has no data": (
+        "execution/power/reboot.py:start_step stop",
+        "execution/power/reboot.py:forget_step stop",
     ),
     "A setting that the diff shows or the record keeps, so that it can be set again": (
         "execution/datacenter/cluster_options.py:_write delete=",

@@ -423,11 +423,11 @@ class DrainRun:
             return repairs
         repairs.changed = True
         self._started |= due
-        self._tried_on_targets |= due
         try:
             for row in start_stopped(self.session, work.require_lease(), but=owed - due, proofs=work.proofs):
                 self.report.say(f"  {label_of(row)}  is running again; a failed move had left it off")
         except TaskFailed as error:
+            self._tried_on_targets |= due
             repairs.warnings.append(f"{error.message} state=returned brings it home and starts it there.")
         except PermissionDenied as error:
             repairs.warnings.append(f"Guests that a failed move has left off cannot be started: {error.message}")

@@ -37,7 +37,7 @@ def judge_shutdowns(
             may_stay = move.how is How.REQUEST and policy.pinned is not Pinned.AUTO
             possible = may_stay and is_reboot_possible(state, policy, guest, by_maintenance)
             shutdown = GuestShutdown(
-                guest, state, Occasion.MIGRATION, move.ha, policy.judge.terms, reboot_possible=possible
+                guest, state, Occasion.MIGRATION, managed=move.ha, terms=policy.judge.terms, reboot_possible=possible
             )
             findings += [replace(found, guest=guest.vmid) for found in check_lifelines(shutdown)]
     off = frozenset(stay.guest for stay in stays if stay.fate is Fate.STOP)
