@@ -49,13 +49,15 @@ def test_a_replicated_guest_goes_back_the_way_it_came():
     assert set(mixed.world.replica_sets(play.lab)[mixed.DB]) == {"pve1", "pve2"}
 
 
-def test_a_guest_that_was_left_off_is_still_shown_after_its_return():
+def test_a_guest_that_was_left_off_is_shown_until_its_return_starts_it():
     play = calm()
     play.drain("pve1")
     play.lab.cluster.faults.add(mixed.FAULTS[-1])
     play.move_disk()
-    play.drain("pve1", "returned")
     assert "pct start 104" in play.status()
+    play.drain("pve1", "returned")
+    assert play.lab.cluster.is_running(play.lab.cluster.fs.vmlist[104])
+    assert "104" not in play.status()
 
 
 def test_apply_plans_no_replica_of_a_guest_that_ha_has_parted_from_its_disk():

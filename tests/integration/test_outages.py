@@ -76,7 +76,7 @@ def migrate(lab: Lab, session: LabSession) -> None:
 
 @pytest.mark.parametrize(
     ("start", "work", "first", "step"),
-    [(drain_case.start, migrate, 20, 5), (test_drain_storage.start, test_drain_storage.drain, 40, 11)],
+    [(drain_case.start, migrate, 20, 5), (test_drain_storage.start, test_drain_storage.drain, 62, 11)],
     ids=["migrate", "drain_storage"],
 )
 def test_no_single_answer_ends_other_long_work(start: Any, work: Any, first: int, step: int) -> None:

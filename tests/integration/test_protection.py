@@ -76,7 +76,8 @@ def test_offsite_copies_that_a_move_ends_are_reported_until_the_job_has_followed
 
 def left_off(*faults):
     start = {"task": "vzmigrate", "vmid": 200, "phase": "start", "effect": {"fail": "no such device"}, "count": 1}
-    lab = alive({200: CT}, faults=[start, *faults])
+    on_the_target_and_at_home = {"task": "vzstart", "effect": {"fail": "no such device"}, "count": 2}
+    lab = alive({200: CT}, faults=[start, on_the_target_and_at_home, *faults])
     failed = call(lab, "drain", {"node": "pve1", "to": "pve2"})
     assert [row["what"] for row in failed.result["failure"]["lost"]] == ["running"]
     assert running(lab) == []

@@ -126,6 +126,7 @@ def _short_call(kind: str, work: Work, call: Call) -> dict[str, Any]:
     short = seconds is not None and not 0 < params["timeout"] <= max(seconds, 1)
     if short:
         params |= {"timeout": max(seconds or 0.0, _SHORTEST_S[kind]), "on_timeout": "leave"}
+        call.session.is_short_call = True
     report = _LastRows(call.report)
     try:
         return _merge_earlier_results(work(replace(call, params=params, report=report)), handle)
