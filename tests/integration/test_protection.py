@@ -13,6 +13,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.op
 from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_cluster
 from tests.chaos.wire import connected
 from tests.integration.as_user import call, grant
+from tests.integration.by_token import task
 from tests.integration.inprocess import LabSession, reading
 from tests.integration.recovery_case import alive, running
 from tests.integration.upgrade_job import Job
@@ -76,10 +77,10 @@ def test_offsite_copies_that_a_move_ends_are_reported_until_the_job_has_followed
 
 def left_off(*faults):
     start = {"task": "vzmigrate", "vmid": 200, "phase": "start", "effect": {"fail": "no such device"}, "count": 1}
-    on_the_target_and_at_home = {"task": "vzstart", "effect": {"fail": "no such device"}, "count": 2}
-    lab = alive({200: CT}, faults=[start, on_the_target_and_at_home, *faults])
-    failed = call(lab, "drain", {"node": "pve1", "to": "pve2"})
-    assert [row["what"] for row in failed.result["failure"]["lost"]] == ["running"]
+    lab = alive({200: CT}, faults=[start, *faults])
+    # This token cannot start the container again.
+    failed = task(lab, "drain", node="pve1", to=["pve2"], features=["drain"])
+    assert [row["what"] for row in failed["failure"]["lost"]] == ["running"]
     assert running(lab) == []
     lab.advance(20)
     return lab
