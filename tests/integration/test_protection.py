@@ -94,7 +94,8 @@ def test_the_next_run_starts_a_guest_that_a_failed_move_has_left_off():
 
 def test_a_guest_that_does_not_start_elsewhere_is_started_at_home():
     lab = left_off({"task": "vzstart", "effect": {"fail": "no such device"}, "count": 1})
-    assert lost(call(lab, "drain", {"node": "pve1", "to": "pve2"})) == [(200, "running")]
+    again = call(lab, "drain", {"node": "pve1", "to": "pve2"})
+    assert again.failed and "pct start 200" in again.result["msg"]
     assert not call(lab, "drain", {"node": "pve1", "state": "returned"}).failed
     assert running(lab) == [(200, "pve1")]
     assert call(lab, "status", {}).result["work"] == []
