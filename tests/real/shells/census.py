@@ -25,6 +25,7 @@ ADVICE = {
     "execution/node/keys.py": ("zfs get keystatus",),
     "execution/packages/checklist.py": ("apt-get install systemd-boot-efi",),
     "execution/packages/run.py": ("apt-mark unhold",),
+    "execution/power/reboot.py": ("systemctl stop",),
     "execution/recovery/backups.py": ("mv ", "pct restore", "qmrestore", "pvesr disable"),
     "execution/recovery/retired.py": ("sed -i", "rm -r"),
     "execution/upgrade/effect.py": ("systemctl restart",),
