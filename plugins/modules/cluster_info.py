@@ -18,7 +18,7 @@ description:
   - V(nodes) and V(guests) alone cost 1 request. V(all) costs at most 22 requests for the cluster, 5 for each online
     node, 1 for each node with running VMs and 1 for each guest, and a few more where versions of QEMU differ, guests
     are moving, or local storages hold cloud-init drives, snippets, unused disks, or disks of stopped or HA guests, or
-    VMs have shared ISO images. A guest with snapshots costs 1 more, and 1 for each snapshot. So does a local disk that
+    VMs have ISO images. A guest with snapshots costs 1 more, and 1 for each snapshot. So does a local disk that
     might not fit on another storage, a running VM with a local disc, a node with ZFS or LVM-thin, and a running
     container if at most 200 guests are read.
   - RV(strays) cost 1 request, 1 for each shared storage of disks, and 1 for each local one on each node.

@@ -133,7 +133,8 @@ def test_everything_in_as_many_requests_as_the_documentation_says(lab: Lab) -> N
     # The search for leftovers reads the privileges, and five lists of volumes.
     # Each node with a ZFS storage is asked for the health of its pools.
     # The running VM with a local disc is asked whether it reads that, and whether it has locked the tray.
-    besides = 1 + 6 + 3 + 2
+    # The storage of that ISO is listed.
+    besides = 1 + 6 + 3 + 2 + 1
     assert cost.requests == besides + expected(online=3, guests=5, replicating=1, releases=2, with_vms=2, listed=1)
     assert {(item.part, item.node) for item in state.unknown} == {
         (part, "pve4") for part in ("node_facts", "guest_configs", "storages", "running", "replication")

@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from contextlib import suppress
 from typing import Any
 
 import pytest
@@ -288,12 +289,11 @@ def test_the_time_is_up() -> None:
     with pytest.raises(TimedOut) as error:
         drain(lab, timeout=2.0, parallel=1)
     assert "3 moves did not start" in error.value.message
-    while True:
-        try:
+    for _run in range(100):
+        with suppress(TimedOut):
             assert drain(lab, timeout=2.0)["empty"]
             break
-        except TimedOut:
-            continue
+    assert not content(lab)
     assert copied(lab) == 5, "each disk was copied once"
 
 

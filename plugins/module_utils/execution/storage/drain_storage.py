@@ -309,8 +309,6 @@ class StorageDrain:
                 self._record_result(mover, error)
             return off.isdisjoint(self.movers.items)
 
-        for mover in self.movers.items.values():
-            mover.work.is_cut_short = True
         if off:
             wait(are_started, self.session.clock, None, POLL, "the guests that are off for their move")
 

@@ -229,7 +229,7 @@ def _handle_timeout(mover: DiskMover) -> None:
             return
         if not refused:
             end = " and was cancelled."
-    if not mover.session.is_short_call and work.cut_short():
+    if not mover.session.is_short_call and work.cut_short(cancel=request.on_timeout == "cancel"):
         # Nobody else would start the guest.
         poll_until_over(mover, mover.session.clock, None, SILENT)
         if not work.steps:

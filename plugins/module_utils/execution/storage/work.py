@@ -52,7 +52,7 @@ class DiskWork:
     :ivar restart: whether the guest was running, and is started again at the end.
     :ivar power_task: UPID of a shutdown that an interrupted run has started.
     :ivar was_started: whether the guest was off when its start was due.
-    :ivar is_cut_short: whether no further disk is to move, because the time is up.
+    :ivar most_moves: the number of moved disks from which no further copy starts, once the time is up.
     :ivar trouble: a failure to report when the guest is running again.
     :ivar calm_since: the time on the monotonic clock when a task ended well without the expected change.
     :ivar new_ids: the changes of storage IDs that have started, to undo them all if one fails.
@@ -72,7 +72,7 @@ class DiskWork:
     power_task: str | None = None
     is_stopping: bool = False
     was_started: bool = False
-    is_cut_short: bool = False
+    most_moves: int | None = None
     trouble: MobilityError | None = None
     moves: list[dict[str, Any]] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
@@ -102,10 +102,17 @@ class DiskWork:
         stopping = self.phase == "stop" and self.is_stopping
         return self.restart and (stopping or self.phase in ("move", "undo", "start"))
 
-    def cut_short(self) -> bool:
-        """Start no further copy if the guest is off for the work, and return whether it is."""
-        self.is_cut_short = self.off
-        return self.is_cut_short
+    def cut_short(self, *, cancel: bool = False) -> bool:
+        """Start no further copy, and return whether the guest is off for the work.
+
+        Unless the work is cancelled, such a guest gets its first copy. Each run would restart it in vain otherwise.
+        """
+        self.most_moves = 1 if self.off and not cancel else 0
+        return self.off
+
+    @property
+    def is_cut_short(self) -> bool:
+        return self.most_moves is not None and len(self.moves) >= self.most_moves
 
     @property
     def step(self) -> DiskStep | None:
