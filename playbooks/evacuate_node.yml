@@ -23,6 +23,8 @@
 #   policy: how guests move; its options, such as parallel, max_down, max_pause, bwlimit and target_storage, are also
 #     variables of their own, as in the module migrate (dictionary)
 #   pinned (fail): what to do with running guests that cannot move as they are: fail, auto, stop or skip
+#   stay: guests that go down with their node instead of migrating, such as 301 or tags=k8s; the token needs what
+#     pinned=stop does (list)
 #   relax_ha_rules (false): disable an HA rule that keeps guests apart while there are too few nodes for them; the token
 #     needs the feature ha
 #   exclude: guests that stay where they are, such as 111 or tags=gpu (list)
@@ -70,6 +72,7 @@
         takes:
           targets: []
           pinned: fail
+          stay: []
           relax_ha_rules: false
           accept: []
           maintenance: false
@@ -102,6 +105,7 @@
         drain_node_to: "{{ variables.given.targets }}"
         drain_node_policy: "{{ variables.given.policy }}"
         drain_node_pinned: "{{ variables.given.pinned }}"
+        drain_node_stay: "{{ variables.given.stay }}"
         drain_node_relax_ha_rules: "{{ variables.given.relax_ha_rules }}"
         drain_node_accept: "{{ variables.given.accept }}"
         drain_node_maintenance: "{{ variables.given.maintenance }}"

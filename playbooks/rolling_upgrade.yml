@@ -41,6 +41,8 @@
 #   record: file keeps the record of the upgrade on this machine, not in the cluster
 #   folder: folder for the journals
 #   pinned (fail): what to do with running guests that cannot move as they are: fail, auto, stop or skip
+#   stay: guests that go down with their node instead of migrating, such as 301 or tags=k8s; the token needs what
+#     pinned=stop does (list)
 #   relax_ha_rules (false): disable an HA rule that keeps guests apart while there are too few nodes for them; the token
 #     needs the feature ha
 #   reboot (auto): when a node is restarted: auto, always or never
@@ -106,6 +108,7 @@
           record: ""
           folder: ""
           pinned: fail
+          stay: []
           relax_ha_rules: false
           reboot: auto
           homing: never
@@ -150,6 +153,7 @@
         rolling_upgrade_record: "{{ variables.given.record }}"
         rolling_upgrade_folder: "{{ variables.given.folder }}"
         rolling_upgrade_pinned: "{{ variables.given.pinned }}"
+        rolling_upgrade_stay: "{{ variables.given.stay }}"
         rolling_upgrade_relax_ha_rules: "{{ variables.given.relax_ha_rules }}"
         rolling_upgrade_reboot: "{{ variables.given.reboot }}"
         rolling_upgrade_homing: "{{ variables.given.homing }}"

@@ -13,7 +13,7 @@ from ..module_utils.api.connection import from_options
 from ..module_utils.api.errors import Blocked, Invalid
 from ..module_utils.api.session import Session
 from ..module_utils.common.ignoring import log_ignored
-from ..module_utils.execution.move.policy import resolve_placement
+from ..module_utils.execution.move.policy import require_stay_matches, resolve_placement
 from ..module_utils.execution.node.api_hosts import api_nodes
 from ..module_utils.execution.upgrade.policy import require_complete_snapshot, upgrade_policy
 from ..module_utils.inputs.files import parse_json, read_text
@@ -35,6 +35,7 @@ class ActionModule(JudgingAction):
     def judged(self, options: dict[str, Any], state: ClusterState) -> dict[str, Any]:
         require_complete_snapshot(state)
         policy = resolve_placement(upgrade_policy(options), state.guests, state.nodes)
+        require_stay_matches(policy, state.guests)
         if policy.parallel_nodes != 1 and not options["facts"]:
             policy = replace(policy, api_nodes=api_nodes(Session(from_options(options))))
         plan = plan_upgrade(state, policy)

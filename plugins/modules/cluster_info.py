@@ -19,10 +19,10 @@ description:
     node, 1 for each node with running VMs and 1 for each guest, and a few more where versions of QEMU differ, guests
     are moving, or local storages hold cloud-init drives, snippets, unused disks, or disks of stopped or HA guests, or
     VMs have ISO images. A guest with snapshots costs 1 more, and 1 for each snapshot. So does a local disk that
-    might not fit on another storage, a running VM with a local disc, a node with ZFS or LVM-thin, and a running
-    container if at most 200 guests are read.
+    might not fit on another storage, a running VM with a local disc, a node with ZFS or LVM-thin, a node that
+    uses much memory beside its guests, and a running container if at most 200 guests are read.
   - RV(strays) cost 1 request, 1 for each shared storage of disks, and 1 for each local one on each node.
-  - V(history) costs 2 more requests for each node, and at least one for each log.
+  - V(history) costs up to 4 more requests for each node, and at least one for each log.
   - With a password instead of a token, each of up to 8 parallel connections requests a ticket first.
 notes:
   - "Privileges: C(Sys.Audit) on C(/) and C(/nodes), C(VM.Audit) on C(/vms), C(Datastore.Audit) on C(/storage),
@@ -366,7 +366,17 @@ history:
   elements: dict
   sample:
     [{upid: "UPID:pve1:000003FD:05265C00:6B013360:qmigrate:104:root@pam:", vmid: 104, type: qmigrate, source: pve1,
-    target: pve2, start: 1795240800, seconds: 45, bytes: 4294967296, downtime_ms: 55, rate: 117440512.0}]
+    target: pve2, start: 1795240800, seconds: 45, bytes: 4294967296, downtime_ms: 55, rate: 117440512.0,
+    shutdown_s: null}]
+guest_times:
+  description:
+    - The seconds that running guests have needed to shut down, by the tasks of the nodes, and to boot, as earlier runs
+      on this controller have seen. Only guests whose configurations are read, and that have shown a time.
+  returned: when V(history) is in O(subset)
+  type: list
+  elements: dict
+  sample: [{vmid: 104, shutdown_s: 88.0, boot_s: 41.0}]
+  version_added: 1.5.0
 failure:
   description: Details. C(kind) is one of R(these errors, ansible_collections.pve.mobility.docsite.errors).
   returned: failure

@@ -70,6 +70,13 @@ options:
     type: str
     choices: [fail, auto, stop, skip]
     default: fail
+  stay:
+    description:
+      - Guests that go down with their node instead of migrating, such as V(301), V(k8s-*) or V(tags=k8s). They are
+        shut down after all others have left, whatever O(pinned) says, and a restore starts them again.
+    type: list
+    elements: str
+    version_added: 1.5.0
   relax_ha_rules:
     description:
       - If an HA rule keeps guests apart and leaves no node for one of them, let two of them share a node. The rule is
@@ -385,6 +392,7 @@ SPEC = spec(
     node={"type": "str"},
     state={"type": "str", "choices": ["drained", "restored", "returned", "abandoned"], "default": "drained"},
     pinned={"type": "str", "choices": ["fail", "auto", "stop", "skip"], "default": "fail"},
+    stay={"type": "list", "elements": "str"},
     relax_ha_rules={"type": "bool", "default": False},
     to={"type": "list", "elements": "str", "aliases": ["target", "targets"]},
     order={"type": "list", "elements": "int"},

@@ -227,6 +227,14 @@ downtime_ms:
   returned: success
   type: int
   sample: 64
+boot_s:
+  description:
+    - Seconds from the start of a guest that has restarted until it passed its proof, or its guest agent answered. Its
+      clients were without it for RV(downtime_ms) and this time. Unknown if the boot could not be seen.
+  returned: success
+  type: int
+  sample: 41
+  version_added: 1.5.0
 bytes:
   description: Bytes of disks and memory that were copied, according to the log.
   returned: success

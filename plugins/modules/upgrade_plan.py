@@ -87,6 +87,13 @@ options:
     type: str
     choices: [fail, auto, stop, skip]
     default: fail
+  stay:
+    description:
+      - Guests that go down with their node instead of migrating, such as V(301), V(k8s-*) or V(tags=k8s). That needs
+        no O(pinned).
+    type: list
+    elements: str
+    version_added: 1.5.0
   relax_ha_rules:
     description: If an HA rule keeps guests apart and leaves no node for one of them, plan that two of them share a node
       while a node is upgraded.

@@ -1,53 +1,105 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What upgrades of ordinary clusters cost with ``pinned=auto``: against the least possible, ``stop``, and the plan."""
+"""What the README's upgrade costs the clients of full clusters: against the best choice, other ways, and its plan.
+
+Each cluster is upgraded, and then its nodes are rebooted by the same command. The second plan knows the guests' times.
+"""
 
 from __future__ import annotations
 
 import copy
+from dataclasses import dataclass, field
 from statistics import median
 
-from tests.bench.least_outage import least_outages, outages
-from tests.chaos.ordinary import draw
+from tests.bench.least_outage import Choices, downtimes, rebooting_each_node
+from tests.chaos.full import KINDS, MIB, draw, used_mib
 from tests.chaos.wire import connected, scratch
 from tests.conformance.client import Lab
-from tests.integration.upgrade_job import Job, operator_state, outdated
+from tests.integration.upgrade_job import Job, outdated
 
-MUST_BE_ZERO = ("downtime_more_than_stop",)
-CLUSTERS = 50
+MUST_BE_ZERO = ("downtime_refused", "downtime_unfinished", "downtime_overfilled", "downtime_more_than_reboots")
+CLUSTERS = 10
+"""Of each kind. All can be upgraded, so each refusal is untrue."""
 
 
-def upgrade(cluster, pinned):
-    """Return the real and the planned seconds without service, by VMID."""
+@dataclass
+class Run:
+    """Times are in seconds, and memory is in percent of a node."""
+
+    refused: bool = False
+    unfinished: bool = False
+    downtime: float = 0.0
+    peak: float = 0.0
+    planned_peak: float = 0.0
+    errors: list[float] = field(default_factory=list)
+    """For each guest whose own times the plan knew, by what share it missed its downtime."""
+
+
+def run(lab, cluster, **options):
+    found, began = Run(), lab.cluster.engine.now
+    used = {vmid: used_mib(guest) * MIB for vmid, guest in cluster["guests"].items()}
+
+    def watch_memory():
+        for node in lab.cluster.nodes.values():
+            found.peak = max(found.peak, 100 * (node.own_memory + sum(map(used.get, node.running))) / node.memory)
+
+    with connected(lab, watch_memory):
+        job = Job(lab, pinned="auto", homing="end", **options).run()
+    lab.advance(300)
+    found.refused = job.planned is None or bool(job.planned.problems)
+    found.unfinished = not found.refused and bool(job.error or outdated(lab))
+    if job.error:
+        print(f"    {job.error}")
+        return found
+    real = downtimes(lab, cluster, began)
+    found.downtime = sum(real.values())
+    rooms = [room for room in job.planned.proof.rooms if not room.storage]
+    found.planned_peak = max((100 * room.peak / room.limit for room in rooms), default=found.peak)
+    rows = [row for row in (*job.planned.moves, *job.planned.stays) if row.downtime]
+    for vmid in {row.guest for row in rows} - {row.guest for row in rows if row.assumed}:
+        planned = sum(row.downtime for row in rows if row.guest == vmid)
+        found.errors.append(abs(planned - real.get(vmid, 0)) / max(1, real.get(vmid, 0)))
+    return found
+
+
+def measure_cluster(kind, seed):
+    cluster = draw(kind, seed)
     lab = Lab.from_dict(copy.deepcopy(cluster))
     lab.advance(240)
-    before = operator_state(lab)
-    with scratch(), connected(lab):
-        plan = Job(lab, pinned=pinned, homing="end").succeed().planned
-    assert (operator_state(lab), outdated(lab)) == (before, [])
-    planned = {}
-    for item in (*plan.moves, *plan.stays):
-        planned[item.guest] = planned.get(item.guest, 0) + item.outage
-    return outages(lab), planned
+    with scratch():
+        runs = [run(lab, cluster)]
+        # Guests that could not return would make the second run one of another cluster.
+        if not runs[0].unfinished and all(lab.cluster.guest(v).node == g["node"] for v, g in cluster["guests"].items()):
+            runs.append(run(lab, cluster, restart_only=True))
+    choices = Choices(cluster)
+    row = {"best": choices.best(), "administrator": choices.administrator(), "reboots": rebooting_each_node(cluster)}
+    ours = ", ".join(f"{item.downtime:.0f} s ({item.peak:.0f} %, planned {item.planned_peak:.0f})" for item in runs)
+    print(f"  {kind} {seed}: {ours}; " + ", ".join(f"{name} {value:.0f} s" for name, value in row.items()), flush=True)
+    return row | {"kind": kind, "runs": runs}
+
+
+def ratio(rows, other, number=0):
+    rows = [row for row in rows if len(row["runs"]) > number]
+    return round(sum(row["runs"][number].downtime for row in rows) / max(1, sum(row[other] for row in rows)), 3)
 
 
 def measure(tiny: bool = False) -> dict[str, float]:
-    rows = []
-    for seed in range(1 if tiny else CLUSTERS):
-        cluster = draw(seed)
-        real, planned = (sum(seconds.values()) for seconds in upgrade(cluster, "auto"))
-        least, stop = sum(least_outages(cluster).values()), sum(upgrade(cluster, "stop")[0].values())
-        print(f"  {seed:2}: least {least:5.0f} s, auto {real:5.0f} s, planned {planned:5.0f} s, stop {stop:5.0f} s")
-        rows.append({"least": least, "auto": real, "planned": planned, "stop": stop})
-    total = {key: sum(row[key] for row in rows) for key in rows[0]}
-    ratios = [row["auto"] / row["least"] for row in rows]
-    errors = [abs(row["planned"] - row["auto"]) / row["auto"] for row in rows]
-    return {
+    kinds = ["homelab"] if tiny else KINDS
+    rows = [measure_cluster(kind, seed) for kind in kinds for seed in range(1 if tiny else CLUSTERS)]
+    runs = [item for row in rows for item in row["runs"]]
+    figures = {
         "downtime_clusters": len(rows),
-        "downtime_ratio_to_least": round(total["auto"] / total["least"], 3),
-        "downtime_ratio_to_least_worst": round(max(ratios), 3),
-        "downtime_ratio_to_stop": round(total["auto"] / total["stop"], 3),
-        "downtime_more_than_stop": sum(row["auto"] > row["stop"] for row in rows),
-        "downtime_plan_error": round(median(errors), 3),
-        "downtime_plan_error_worst": round(max(errors), 3),
+        "downtime_refused": sum(item.refused for item in runs),
+        "downtime_unfinished": sum(item.unfinished for item in runs),
+        "downtime_overfilled": sum(item.peak > 100 for item in runs),
+        "downtime_more_than_reboots": sum(item.downtime > row["reboots"] for row in rows for item in row["runs"]),
+        "downtime_ratio_to_best": ratio(rows, "best"),
+        "downtime_ratio_to_best_with_history": ratio(rows, "best", 1),
+        "downtime_peak_memory_error": round(max(abs(item.peak - item.planned_peak) for item in runs), 1),
+        "downtime_plan_error": round(median([error for item in runs for error in item.errors] or [0]), 3),
     }
+    for kind in kinds:
+        of_kind = [row for row in rows if row["kind"] == kind]
+        figures[f"downtime_ratio_to_reboots_{kind}"] = ratio(of_kind, "reboots")
+        figures[f"downtime_ratio_to_administrator_{kind}"] = ratio(of_kind, "administrator")
+    return figures

@@ -24,7 +24,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.ceph im
     CephDaemon,
     CephPool,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.history import ObservedMove
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.history import GuestTimes, ObservedMove
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.mapping import parse_resource_mapping
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.move_failure import FailedMove, Symptom
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.node_facts import NodeFacts, status_fields
@@ -164,6 +164,7 @@ def state() -> ClusterState:
         work=(WorkSummary("drain", "acme-n1"),),
         tasks=(RunningTask(UPID, "acme-n1", "qmigrate", "100", "acmeadmin@pam", 1),),
         history=(ObservedMove(UPID, 100, "qmigrate", "acme-n1", "acme-n2", 1, 2),),
+        guest_times=(GuestTimes(100, 8.0, 40.0),),
         unknown=(Unknown("storages", f"Proxmox VE reported an error: {ERROR}", node="acme-n2", path="/nodes/acme-n2"),),
     )
 

@@ -12,6 +12,7 @@ from typing import Any
 from pve_lab.api.qemu import NODE, VMID
 from pve_lab.errors import Die
 from pve_lab.http.router import Call, Param, check, opt, route
+from pve_lab.pve.node import ARC_STATISTICS
 from pve_lab.pve.pvestatd import guest_memory, memory_used
 
 _FRAMES = {"hour": (60, 60), "day": (60, 1440), "week": (1800, 336), "month": (1800, 1440), "year": (21600, 1440)}
@@ -33,7 +34,11 @@ def _rows(call: Call, node: str, values: dict[str, int]) -> list[dict[str, Any]]
        protected=True)  # fmt: skip
 def of_node(call: Call) -> list[dict[str, Any]]:
     memory = call.cluster.file.get("removed", {}).get(call["node"]) or call.cluster.node(call["node"]).memory
-    return _rows(call, call["node"], {"memtotal": memory})
+    values = {"memtotal": memory}
+    node = call.cluster.nodes.get(call["node"])
+    if node is not None and node.release >= (9, 0):
+        values["arcsize"] = int(node.files.get(ARC_STATISTICS, "0").split()[-1])
+    return _rows(call, call["node"], values)
 
 
 @route("GET", "/nodes/{node}/qemu/{vmid}/rrddata", NODE, VMID, *_OPTIONS, permission=_GUEST, proxyto=None,

@@ -11,7 +11,7 @@ from typing import Any
 from pve_lab.cluster_file.cpus import read_cpu
 from pve_lab.cluster_file.reader import Map, as_int, as_names, as_rate, fail, suggestion
 from pve_lab.pve.cluster import Cluster
-from pve_lab.pve.node import Nic, Node, static_address
+from pve_lab.pve.node import ARC_STATISTICS, Nic, Node, static_address
 from pve_lab.pve.parts import KINDS, equip, set_state
 from pve_lab.pve.releases import OLDEST, Release, parts, profile
 from pve_lab.pve.sources import installed
@@ -86,6 +86,9 @@ def _read_node(spec: Map, name: str, number: int, where: str) -> Node:
         efi=spec.flag("efi", True),
     )
     node.own_memory = spec.size("memory_used", node.own_memory)
+    if cache := spec.size("zfs_cache"):
+        node.own_memory += cache
+        node.files[ARC_STATISTICS] = f"size 4 {cache}\n"
     node.kernels = spec.names("kernels")
     node.pinned_kernel = spec.text("pinned_kernel", "")
     if spec.flag("reboot_required", False):

@@ -11,6 +11,8 @@ from typing import Any
 from pve_lab.pve.releases import Release, parts
 from pve_lab.sim.network import Pipe
 
+ARC_STATISTICS = "/proc/spl/kstat/zfs/arcstats"
+
 
 @dataclass(slots=True)
 class Nic:

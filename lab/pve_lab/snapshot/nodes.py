@@ -54,7 +54,10 @@ def _alive(item: Map, facts: Map, by_guests: int) -> dict[str, Any]:
         found["memory"] = memory
     used = item.size("mem")
     if used:
-        found["memory_used"] = max(0, used - by_guests)
+        cache = facts.size("zfs_cache") or 0
+        found["memory_used"] = max(0, used - by_guests - cache)
+        if cache:
+            found["zfs_cache"] = cache
     return found
 
 

@@ -8,6 +8,7 @@ import logging
 import re
 from dataclasses import dataclass, field
 from datetime import datetime
+from itertools import pairwise
 
 from .errors import ApiError, NotFound
 from .session import Session
@@ -93,13 +94,27 @@ def warnings_in_log(lines: list[str]) -> list[str]:
 
 def restart_downtime_ms(lines: list[str]) -> int | None:
     """Return how long a container was down for its move, to the second: from its shutdown until it has started."""
-    stamped = [(stamp[0], strip_timestamp(line)) for line in lines if (stamp := _STAMP.match(line))]
+    stamped = _stamped_lines(lines)
     down = next((stamp for stamp, text in stamped if text.startswith("shutdown CT")), None)
     if down is None or not any(text.startswith("start container on target") for _stamp, text in stamped):
         return None
     took = datetime.fromisoformat(stamped[-1][0].strip()) - datetime.fromisoformat(down.strip())
     # The log has local times, which may be set back meanwhile.
     return int(took.total_seconds() * 1000) if took.total_seconds() >= 0 else None
+
+
+def container_shutdown_s(lines: list[str]) -> int | None:
+    """Return the seconds in which a container has shut down for its migration; None if the log has no shutdown."""
+    for (began, text), (ended, _next) in pairwise(_stamped_lines(lines)):
+        if text.startswith("shutdown CT"):
+            took = datetime.fromisoformat(ended.strip()) - datetime.fromisoformat(began.strip())
+            return max(0, int(took.total_seconds()))
+    return None
+
+
+def _stamped_lines(lines: list[str]) -> list[tuple[str, str]]:
+    """Return the time and the text of each line that has a time."""
+    return [(stamp[0], strip_timestamp(line)) for line in lines if (stamp := _STAMP.match(line))]
 
 
 def strip_timestamp(line: str) -> str:

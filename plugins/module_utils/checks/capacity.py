@@ -4,11 +4,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+from typing import Any
 
 from ..common.quantity import format_size
+from ..model.cluster.memory import Load
+from ..model.cluster.resources import Guest, Node
 from ..model.moves.move import MoveFacts
-from ..model.state import Load
+from ..model.state import ClusterState
 from .finding import Finding, Kind, Severity
 
 MEMORY = Kind("memory", Severity.BLOCK, "choose another target, or move other guests away from it first")
@@ -20,6 +24,12 @@ TOO_MANY = Kind("cpu-too-many", Severity.BLOCK, "choose a bigger node, or give t
 CPUS = Kind(
     "cpu-headroom", Severity.WARN, "choose another target, or adjust the threshold cpu_overcommit to your cluster"
 )
+
+BUSY = Kind("cpu-busy", Severity.WARN, "choose another target, or wait until it has less to do")
+
+_BUSY_GUEST = 0.5
+"""The threads that a guest keeps busy from which it would notice a saturated node."""
+_SATURATED = 0.9
 
 
 def check_memory(move: MoveFacts) -> Iterator[Finding]:
@@ -44,39 +54,42 @@ def check_memory(move: MoveFacts) -> Iterator[Finding]:
     need, present = _load_to_move(move), move.load_of_target
     if not need.memory:
         return
-    # What the node uses beside its guests may be a cache that shrinks (ZFS) or not (Ceph): the API does not say.
-    used = max(target.mem - move.state.loads.get(target.name, Load()).used, 0) + present.used
-    if max(present.least, present.used) + need.memory > target.maxmem:
-        # A VM reports less than its process holds, and all of that is sent.
-        transferred = need.used + max(0, guest.memory_in_use - guest.mem)
-        if present.least >= present.used:
-            taken = f"{format_size(present.least)} of {format_size(target.maxmem)} are already assigned"
-        else:
-            users = "guests, including those being moved there," if move.arriving else "guests"
-            taken = f"{users} already use {format_size(present.used)} of {format_size(target.maxmem)}"
+    after = replace(move.state.memory_of(target), guests=present + need)
+    evidence: dict[str, Any] = {"node": target.name, "needs": need.memory, "has": target.maxmem}
+    if after.left < 0:
+        users = "its guests, with those being moved there," if move.arriving else "its guests"
         yield MEMORY.found(
-            f"{guest.label} needs {format_size(need.memory)} on {target.name}, where {taken}",
-            # Assigning more than there is does no harm as long as it is not used.
-            severity=Severity.WARN if need.used and used + transferred <= target.maxmem else None,
-            node=target.name,
-            needs=need.memory,
+            f"{guest.label} would fill the memory of {target.name} to {after.percent(after.needed)} %: it uses"
+            f" {format_size(need.used)}, {users} use {format_size(present.used)}, and the node itself needs"
+            f" {format_size(after.own)} of {format_size(after.total)}",
             promised=present.least,
             used=present.used,
-            has=target.maxmem,
-        ).unsure("caches may shrink, and guests may share pages")
+            **evidence,
+        ).unsure("guests may share pages, and the node may have swap")
         return
-    if max(present.memory, used) + need.memory > target.maxmem * (1 - move.thresholds.memory_headroom / 100):
+    if max(present.least, present.used) + need.memory > target.maxmem:
+        # Assigning more than there is does no harm as long as it is not used.
+        assigned = after.percent(after.guests.memory)
+        yield MEMORY.found(
+            f"with {guest.label}, {assigned} % of the memory of {target.name} would be assigned, and"
+            f" {after.percent(after.needed)} % in use",
+            severity=Severity.WARN,
+            promised=present.least,
+            used=present.used,
+            **evidence,
+        )
+        return
+    used = after.own + present.used
+    worst = max(present.memory, used) + need.memory
+    if worst > target.maxmem * (1 - move.thresholds.memory_headroom / 100):
         what = "assigned" if present.memory >= used else "in use"
-        share = (max(present.memory, used) + need.memory) / target.maxmem * 100
         yield HEADROOM.found(
-            f"with {guest.label}, {share:.0f} % of the memory of {target.name} would be {what}, but"
+            f"with {guest.label}, {after.percent(worst)} % of the memory of {target.name} would be {what}, but"
             f" {move.thresholds.memory_headroom:g} % should stay free",
-            node=target.name,
-            needs=need.memory,
             promised=present.memory,
             used=used,
-            has=target.maxmem,
             headroom=move.thresholds.memory_headroom,
+            **evidence,
         )
 
 
@@ -109,6 +122,31 @@ def check_cpu_count(move: MoveFacts) -> Iterator[Finding]:
             threads=threads,
             overcommit=move.thresholds.cpu_overcommit,
         )
+
+
+def check_cpu_use(move: MoveFacts) -> Iterator[Finding]:
+    """Check that the target has processor time left for a busy guest."""
+    guest, target = move.guest, move.target
+    if would_saturate(move.state, target, [guest], move.arriving):
+        yield BUSY.found(
+            f"{guest.label} keeps {guest.busy_threads:.1f} threads busy, and would be short of CPU time on"
+            f" {target.name}, whose {target.maxcpu:g} threads are {target.cpu * 100:.0f} % busy without it",
+            node=target.name,
+            threads=target.maxcpu,
+            busy=target.cpu,
+        )
+
+
+def would_saturate(state: ClusterState, node: Node, guests: Iterable[Guest], arriving: Iterable[int]) -> bool:
+    """Return whether busy guests would be short of processor time on a node.
+
+    :param arriving: the VMIDs of the guests that move there before them.
+    """
+    needed = sum(guest.busy_threads for guest in guests)
+    if needed < _BUSY_GUEST or not node.maxcpu:
+        return False
+    needed += sum(guest.busy_threads for guest in filter(None, map(state.guest, arriving)))
+    return node.cpu + needed / node.maxcpu > _SATURATED
 
 
 def _load_to_move(move: MoveFacts) -> Load:

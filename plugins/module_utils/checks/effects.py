@@ -78,6 +78,7 @@ GUEST_CHANGES_NODE: Effect[MoveFacts] = Effect(
         cpu.check_cpu_compatibility,
         capacity.check_memory,
         capacity.check_cpu_count,
+        capacity.check_cpu_use,
         network.check_network_devices,
         migration_network.check_target_address,
         ha.check_ha_manager_state,

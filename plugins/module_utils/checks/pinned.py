@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from ..common.quantity import format_short_clauses
 from ..model.cluster.resources import Guest, Node
-from .finding import Finding, Kind, Severity
+from .finding import Finding, Kind, Severity, block
 
 PINNED = Kind("pinned", Severity.WARN)
 NO_TARGET = Kind("no-target", Severity.BLOCK, "bring another node back, or end its maintenance")
@@ -18,6 +18,18 @@ UNPROVEN = Kind(
 
 STAYING_IS_SHORTER = "staying-is-shorter"
 """The ID of the planner's reason for a guest that could move with a restart, but is off for less time if it stays."""
+STAY = "stay"
+"""The ID of the planner's reason for a guest that the option ``stay`` selects."""
+
+
+def chosen_to_stay(guest: Guest, unit: Sequence[Guest]) -> Finding:
+    """Return why a guest does not migrate that ``stay`` selects.
+
+    :param unit: the guests that an HA rule keeps together with it, itself included.
+    """
+    if len(unit) == 1:
+        return block(STAY, "stay selects it", "take it out of stay")
+    return block(STAY, f"stay selects {guest.label}, and an HA rule keeps them together", "add it to stay")
 
 
 def pinned_finding(

@@ -96,6 +96,7 @@ _DRAIN_VARIABLES = {
     "to": ("targets", "all nodes"),
     "stopped": ("drain_node_stopped", "true"),
     "exclude": ("exclude", "none"),
+    "stay": ("stay", "none"),
     "relax_ha_rules": ("relax_ha_rules", "false"),
     "max_down": ("max_down", "none"),
 }

@@ -17,7 +17,7 @@ from ..model.cluster.resources import Guest
 
 KEYS = ("vmids", "names", "tags", "pools", "nodes", "listed")
 """The keys of a selector. ``listed`` holds the IDs, ranges and names that were typed without a key."""
-SELECTING = ("guest", "guests", "exclude")
+SELECTING = ("guest", "guests", "exclude", "stay")
 """The options and variables that take a selector."""
 ALL = "all"
 """The word that selects every guest, unless a guest has this name."""
@@ -78,6 +78,16 @@ def _group_words_by_key(words: Iterable[str], option: str) -> list[tuple[str, li
 def as_conditions(selector: Mapping[str, Any], option: str) -> list[str]:
     """Return a dictionary such as ``{tags: [web]}`` as it would be typed, for options that are lists."""
     return [f"{key}={','.join(values)}" for key, values in parse_guests(selector, option).items()]
+
+
+def as_words(typed: Any, option: str) -> list[str]:
+    """Return a selector in any form as a list of words; empty if nothing was typed.
+
+    :raises Invalid: it is not a selector.
+    """
+    if not parse_guests(typed, option):
+        return []
+    return as_conditions(typed, option) if isinstance(typed, Mapping) else _split_words(typed)
 
 
 def _split_words(typed: Any) -> list[str]:

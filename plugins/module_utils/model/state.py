@@ -14,8 +14,9 @@ from ..common.codec import UNSAVED
 from ..common.grouped import group_by_key
 from ..common.names import ClusterName, Comment, NodeName, StorageName
 from .cluster.ceph import Ceph
-from .cluster.history import ObservedMove
+from .cluster.history import GuestTimes, ObservedMove
 from .cluster.mapping import ResourceMapping
+from .cluster.memory import Load, NodeMemory, own_need
 from .cluster.move_failure import FailedMove
 from .cluster.node_facts import NodeFacts
 from .cluster.options import ClusterOptions
@@ -58,7 +59,7 @@ PARTS: dict[str, tuple[str, ...]] = {
     "network": ("vnets", "zones"),
     "tasks": ("tasks", "work", "left_behind", "offsite", "failed_moves"),
     "ceph": ("ceph",),
-    "history": ("history",),
+    "history": ("history", "guest_times"),
 }
 """Parts of a snapshot, as users name them, and the fields of :class:`ClusterState` that each fills."""
 
@@ -129,49 +130,6 @@ def _lookup_all_by_key(pairs: _Pairs[_Key, _Item]) -> Callable[[ClusterState, _K
     return lambda state, key: group(state, key) or ()
 
 
-@dataclass(frozen=True, slots=True)
-class Load:
-    """The memory in bytes and the virtual CPUs that guests take.
-
-    :ivar memory: the memory that the guests may use in all.
-    :ivar least: the memory that ballooning leaves the guests at the least.
-    :ivar used: the memory that the guests use at the moment.
-    :ivar cpus: virtual CPUs.
-    """
-
-    memory: int = 0
-    least: int = 0
-    used: int = 0
-    cpus: float = 0.0
-
-    @classmethod
-    def total(cls, loads: Iterable[Load]) -> Load:
-        """Return the sum of the loads."""
-        memory, least, used, cpus = 0, 0, 0, 0.0
-        for load in loads:
-            memory += load.memory
-            least += load.least
-            used += load.used
-            cpus += load.cpus
-        return cls(memory, least=least, used=used, cpus=cpus)
-
-    def __add__(self, other: Load) -> Load:
-        return Load(
-            self.memory + other.memory,
-            least=self.least + other.least,
-            used=self.used + other.used,
-            cpus=self.cpus + other.cpus,
-        )
-
-    def __sub__(self, other: Load) -> Load:
-        return Load(
-            self.memory - other.memory,
-            least=self.least - other.least,
-            used=self.used - other.used,
-            cpus=self.cpus - other.cpus,
-        )
-
-
 @dataclass(frozen=True)
 class ClusterState:
     """A snapshot of the cluster.
@@ -237,6 +195,7 @@ class ClusterState:
     failed_moves: tuple[FailedMove, ...] = ()
     ceph: Ceph | None = None
     history: tuple[ObservedMove, ...] = ()
+    guest_times: tuple[GuestTimes, ...] = ()
     unknown: tuple[Unknown, ...] = ()
     encrypted: Encrypted = field(default=_encryption_unknown, compare=False, repr=False, metadata=UNSAVED)
     locked_by: LockedBy = field(default=_lock_unknown, compare=False, repr=False, metadata=UNSAVED)
@@ -340,6 +299,14 @@ class ClusterState:
         number = sid.rpartition(":")[2]
         return self.guest(int(number)) if number.isdigit() else None
 
+    def times_of(self, vmid: int) -> GuestTimes:
+        """Return how long a guest has needed to shut down and to boot, as far as that was seen."""
+        return self._times_by_vmid.get(vmid) or GuestTimes(vmid)
+
+    @cached_property
+    def _times_by_vmid(self) -> dict[int, GuestTimes]:
+        return {times.vmid: times for times in self.guest_times}
+
     def load_of(self, vmid: int) -> Load:
         """Return the memory and CPUs that a guest takes; zero if it does not run.
 
@@ -362,7 +329,17 @@ class ClusterState:
             cpus = guest.maxcpu
         else:
             cpus = float(config.cores) if config is not None else 0.0
-        return Load(guest.maxmem, least=least, used=min(guest.mem, guest.maxmem), cpus=cpus)
+        return Load(guest.maxmem, least=least, used=guest.memory_in_use, cpus=cpus)
+
+    def memory_of(self, node: Node) -> NodeMemory:
+        """Return the account of a node's memory, with the guests that run there."""
+        load = self.loads.get(node.name, Load())
+        facts = self.facts(node.name) or NodeFacts(node.name)
+        own = facts.memory_own
+        if own is None:
+            # Snapshots before format 6 lack it.
+            own = own_need(facts, self.storages, total=node.maxmem, beside_guests=node.mem - load.used)
+        return NodeMemory(node.maxmem, own, load)
 
     def replicas_of(self, guest: Guest) -> frozenset[str]:
         """Return the other nodes to which a guest is replicated, except by jobs that are being removed."""

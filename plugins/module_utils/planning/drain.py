@@ -12,7 +12,7 @@ from ..checks.capacity import MEMORY
 from ..checks.finding import Finding, Severity
 from ..checks.lifelines import CONSENTS
 from ..checks.nodes import UNREPORTED
-from ..checks.pinned import PINNED, UNPROVEN, no_target_finding, pinned_finding
+from ..checks.pinned import PINNED, STAY, UNPROVEN, no_target_finding, pinned_finding
 from ..checks.restarts import HA_LIMIT
 from ..model.cluster.condition import Condition
 from ..model.cluster.resources import Guest
@@ -40,6 +40,7 @@ from .placement.relaxing import (
 )
 from .placement.servers import check_servers_of_plan
 from .placement.shutdowns import OF_ANY_SHUTDOWN, judge_shutdowns
+from .placement.stayers import choose_stayers
 from .placement.steps import schedule_moves
 from .placement.targets import TargetSearch
 from .placement.versions import node_versions, nodes_without_return
@@ -105,6 +106,7 @@ def _plan_and_judge(state: ClusterState, node: str, policy: Policy) -> JudgedPla
         worse=nodes_without_return(state, node) | {work.subject for work in state.work if work.emptied},
     )
     placing.place()
+    choose_stayers(placing)
     budgets = budgets_of(state.guests, policy.max_down)
     least_downtime = policy.pinned is Pinned.AUTO
     timed = schedule_moves(
@@ -124,12 +126,13 @@ def _plan_and_judge(state: ClusterState, node: str, policy: Policy) -> JudgedPla
         causes = _why_guest_stays(placing, item)
         blocking = options.blocking(causes)
         cause = item.why.most_common_cause(finding for finding in blocking if finding.id != PINNED.id)
-        stay = stay_of(item, 1, policy.pinned, cause)
+        stay = stay_of(item, 1, policy, cause)
         held.append(stay)
         if stay.fate is Fate.STAYS and source.online:
             causes = [replace(found, severity=Severity.WARN) if found in blocking else found for found in causes]
         findings += causes
-        if blocking and stay.fate is Fate.HOLDS and policy.pinned is not Pinned.SKIP:
+        is_blocked = bool(blocking) or STAY in stay.findings
+        if is_blocked and stay.fate is Fate.HOLDS and policy.pinned is not Pinned.SKIP:
             problems.append(stay.problem)
     held, shutdowns = judge_shutdowns(state, policy, timed.moves, held)
     problems += findings_as_sentences(options.blocking(shutdowns))
@@ -192,6 +195,8 @@ def _plan_and_judge(state: ClusterState, node: str, policy: Policy) -> JudgedPla
 
 def _why_guest_stays(placing: TargetSearch, held: HeldGuest) -> list[Finding]:
     """Return the findings on the best target; if none of them blocks, why the plan has no place for the guest."""
+    if STAY in held.why.ids:
+        return []
     if not placing.open_nodes:
         to = placing.policy.to
         others = [node for node in placing.state.nodes if node.name != placing.source]
@@ -211,7 +216,7 @@ def _why_guest_stays(placing: TargetSearch, held: HeldGuest) -> list[Finding]:
     return list(judged.findings)
 
 
-def stay_of(held: HeldGuest, step: int, pinned: Pinned, cause: Finding | None = None) -> Stay:
+def stay_of(held: HeldGuest, step: int, policy: Policy, cause: Finding | None = None) -> Stay:
     """Return what happens to a guest that cannot leave.
 
     :param cause: a better reason, if known.
@@ -220,7 +225,7 @@ def stay_of(held: HeldGuest, step: int, pinned: Pinned, cause: Finding | None = 
     why, remedy = reason.message, reason.remedy
     if _is_at_rest(guest):
         fate = Fate.STAYS
-    elif not pinned.shuts_down:
+    elif not policy.pinned.shuts_down and guest.vmid not in policy.staying:
         fate = Fate.HOLDS
     elif guest.condition is Condition.PAUSED:
         fate = Fate.HOLDS

@@ -183,6 +183,9 @@ def of_nodes(
     moves = [move for row in rows for move in (*row["moves"], *row["home"])]
     moved = [move for move in moves if move["state"] == "moved"]
     failed = [move for move in moves if move["state"] == "failed"]
+    restarts = [move for move in moved if move.get("mode") == "restart"]
+    restarts += [guest for row in rows for guest in row["stopped"] if guest.get("outage_s")]
+    outage_s = round(sum(_outages(rows, moved).values()))
     report: dict[str, Any] = {
         "title": title,
         "nodes": rows,
@@ -192,6 +195,7 @@ def of_nodes(
         "shut_down": list(dict.fromkeys(label_of(item) for row in rows for item in row["stopped"])),
         "restarted": list(dict.fromkeys(label_of(move) for move in moved if move.get("mode") == "restart")),
         "outages": [{"guest": label, "seconds": round(seconds)} for label, seconds in _outages(rows, moved).items()],
+        "boot_not_seen": list(dict.fromkeys(label_of(item) for item in restarts if item.get("boot_s") is None)),
         "totals": {
             "nodes": len(worked),
             "done": sum(row["state"] == "done" for row in worked),
@@ -201,7 +205,8 @@ def of_nodes(
             "failed_moves": len(failed),
             "bytes": sum(move.get("bytes") or 0 for move in moved),
             "seconds": round(sum(max(row["seconds"] for row in group) for group in _rounds(rows)), 1),
-            "outage_s": round(sum(_outages(rows, moved).values())),
+            "outage_s": outage_s,
+            "downtime_s": outage_s + sum(item.get("boot_s") or 0 for item in restarts),
             "downtime_ms": max(
                 (move.get("downtime_ms") or 0 for move in moved if move.get("mode") != "restart"), default=0
             ),
@@ -233,7 +238,10 @@ def left_by(plan: Mapping[str, Any]) -> list[dict[str, Any]]:
 
 
 def _state_of_stopped(guest: Mapping[str, Any]) -> str:
-    return str(guest["state"]) + (f" after {format_duration(guest['outage_s'])}" if guest.get("outage_s") else "")
+    if not guest.get("outage_s"):
+        return str(guest["state"])
+    boot = f"booted in {format_duration(guest['boot_s'])}" if guest.get("boot_s") else "boot not seen"
+    return f"{guest['state']} after {format_duration(guest['outage_s'])}, {boot}"
 
 
 def _title(name: str) -> str:
@@ -297,7 +305,9 @@ def figures(report: Mapping[str, Any]) -> str:
     for key, words in (("shut_down", "Shut down"), ("restarted", "Restarted to move")):
         text += f". {words}: {format_short_list(report[key], 8)}" if report[key] else ""
     if totals.get("outage_s"):
-        text += f". Without service: {format_duration(totals['outage_s'])} in all"
+        text += f". Without service: {format_duration(totals['downtime_s'])} in all"
+        if unseen := report["boot_not_seen"]:
+            text += f", and the boot of {format_short_list(unseen, 8)}, which could not be seen"
     return f"{text}."
 
 

@@ -77,20 +77,21 @@ def _ticks(whole: float, scale: float) -> list[dict[str, Any]]:
 
 
 def memory(plan: Mapping[str, Any], state: ClusterState, headroom: float) -> list[dict[str, Any]]:
-    """Return one curve per node: percentage of memory assigned to running guests. Both copies count during a move.
+    """Return one curve per node: the percentage of its memory that is needed. Both copies count during a move.
 
     ``points`` are steps in a box of 240 by 60, with 100 per cent at the top.
     """
     changes: dict[str, list[tuple[float, int]]] = {node.name: [] for node in state.nodes}
     for move in plan["moves"]:
-        changes.setdefault(move["target"], []).append((move["start"], move["memory"]))
-        changes.setdefault(move["source"], []).append((move["start"] + move["seconds"], -move["memory"]))
+        used = state.load_of(move["guest"]).used
+        changes.setdefault(move["target"], []).append((move["start"], used))
+        changes.setdefault(move["source"], []).append((move["start"] + move["seconds"], -used))
     whole = max(plan["seconds"], 1.0)
     curves = []
     for node in state.nodes:
         if not node.maxmem:
             continue
-        level = sum(guest.maxmem for guest in state.guests_on(node.name) if guest.running)
+        level = state.memory_of(node).needed
         shares, points = [100 * level / node.maxmem], [f"M0 {_height(100 * level / node.maxmem)}"]
         for moment, more in sorted(changes[node.name]):
             level += more

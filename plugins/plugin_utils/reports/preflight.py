@@ -71,15 +71,15 @@ def nodes(result: Mapping[str, Any], state: ClusterState) -> list[dict[str, Any]
 def _card(node: Node, state: ClusterState, found: Counter[str], coming: int) -> dict[str, Any]:
     facts = state.facts(node.name)
     guests = state.guests_on(node.name)
-    committed = sum(guest.maxmem for guest in guests if guest.running)
+    memory = state.memory_of(node)
     return {
         "name": node.name,
         "state": "maintenance" if node.online and node.maintenance else node.status,
         "release": (facts.version if facts else None) or "",
         "cpu": facts.cpu.model if facts and facts.cpu else "",
         "memory": node.maxmem,
-        "used": _per_cent(node.mem, node.maxmem),
-        "committed": _per_cent(committed, node.maxmem),
+        "used": _per_cent(memory.needed, node.maxmem),
+        "committed": _per_cent(memory.guests.memory, node.maxmem),
         "guests": len(guests),
         "running": sum(guest.running for guest in guests),
         "coming": coming,

@@ -23,6 +23,7 @@ from ...module_utils.common.quantity import (
 from ...module_utils.planning.placement.plan import cannot_leave
 from ...module_utils.planning.upgrade.onboot import ONBOOT
 from ...module_utils.planning.upgrade.renewal import OLD_QEMU
+from .outlook import outlook_lines
 from .progress import size
 from .software import software_lines
 from .ways import guest_label, ha_limit_line, is_noteworthy, off_for, pending_lines, price_of, steps_of, way_of
@@ -117,6 +118,7 @@ def upgrade_lines(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
     yield from _shutdown_lines([*plan["moves"], *plan["stays"]])
     if price := price_of(plan["moves"], plan["stays"]):
         yield price, None
+    yield from outlook_lines(plan)
     yield from _warnings(plan)
     problems = untold(plan, holding[:ROWS])
     for problem in problems[:ROWS]:
@@ -257,7 +259,7 @@ def _stays(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
     told = [stay for stay in plan["stays"] if stay["fate"] != "stays"]
     for stay in told[:ROWS]:
         word = "will be shut down during the upgrade" if stay["fate"] == "stop" else f"blocks {stay['node']}"
-        if plan.get("pinned") == "auto" and stay.get("outage"):
+        if plan.get("pinned") != "stop" and stay.get("outage"):
             word = f"stays on {stay['node']}, {off_for(stay)}"
         colour = "yellow" if len(untold(plan, [stay])) == len(plan["problems"]) else "red"
         remedy = f"; {stay['remedy']}" if stay["remedy"] and stay["fate"] == "holds" else ""
@@ -318,6 +320,8 @@ def drain_lines(
     yield from _shutdown_lines([*moves, *stays])
     if each and not plan.get("problems") and (price := price_of(moves, stays)):
         yield price, None
+    if each and plan["kind"] == "drain":
+        yield from outlook_lines(plan)
     for problem in untold(plan, stays):
         yield f"  {problem}", "red"
 

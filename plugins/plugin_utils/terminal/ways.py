@@ -24,7 +24,7 @@ def steps_of(move: Row) -> list[str]:
 
 
 def way_of(move: Row) -> str:
-    """Return how a guest moves, such as ``live, tank → zfs2 (the same pool)`` or ``restarts, off for about 1 min``."""
+    """Return how a guest moves, such as ``live, tank → zfs2 (the same pool)`` or ``restarts, down for about 1 min``."""
     parts = [{"online": "live", "restart": "restarts", "offline": "not running"}[move["mode"]], *steps_of(move)]
     if move.get("outage"):
         parts.append(off_for(move))
@@ -38,8 +38,13 @@ def is_noteworthy(move: Row) -> bool:
 
 
 def off_for(row: Row) -> str:
-    """Return the planned outage of a move, or of a guest that stays."""
-    return f"off for about {_rounded(row['outage'])}"
+    """Return the planned downtime of a move, or of a guest that stays."""
+    return f"down for about {_rounded(_downtime(row))}"
+
+
+def _downtime(row: Row) -> float:
+    """Plans before 1.5.0 only know for how long a guest is off."""
+    return float(row.get("downtime") or row["outage"])
 
 
 def price_of(moves: Iterable[Row], stays: Iterable[Row]) -> str:
@@ -49,10 +54,17 @@ def price_of(moves: Iterable[Row], stays: Iterable[Row]) -> str:
     parts = []
     if timed:
         guests = format_count(len({row["guest"] for row in timed}), "guest")
-        parts.append(f"{guests}, about {_rounded(sum(row['outage'] for row in timed))} in all")
+        parts.append(f"{guests}, about {_rounded(sum(map(_downtime, timed)))} in all, with shutdown and boot")
     if until_return := [stay for stay in stopped if not stay.get("outage")]:
         parts.append(f"{format_count(len(until_return), 'guest')} until the node is back")
-    return f"Without service: {', and '.join(parts)}." if parts else ""
+    return f"Without service: {', and '.join(parts)}.{_assumptions(timed)}" if parts else ""
+
+
+def _assumptions(rows: Iterable[Row]) -> str:
+    """Return a sentence on the guests whose own times are not known."""
+    by_kind = group_by_key((" and ".join(row["assumed"]), guest_label(row)) for row in rows if row.get("assumed"))
+    parts = [f"the {what} of {format_short_list(list(dict.fromkeys(labels)))}" for what, labels in by_kind.items()]
+    return f" Usual times are assumed for {'; '.join(parts)}." if parts else ""
 
 
 def pending_lines(rows: Iterable[Row]) -> list[str]:

@@ -4,6 +4,7 @@
 drain_node_policy: {}
 drain_node_to: []
 drain_node_pinned: fail
+drain_node_stay: []
 drain_node_relax_ha_rules: false
 drain_node_parallel: 4
 drain_node_parallel_target: 4

@@ -45,6 +45,7 @@
     node: "{{ drain_node_name }}"
     policy: "{{ drain_node_whole }}"
     pinned: "{{ drain_node_pinned }}"
+    stay: "{{ drain_node_stay }}"
     relax_ha_rules: "{{ drain_node_relax_ha_rules }}"
     to: "{{ drain_node_to }}"
     order: "{{ drain_node_order }}"

@@ -21,6 +21,7 @@ rolling_upgrade_max_down: {}
 rolling_upgrade_keep_stopped: false
 rolling_upgrade_backup_timeout: 4h
 rolling_upgrade_pinned: fail
+rolling_upgrade_stay: []
 rolling_upgrade_relax_ha_rules: false
 rolling_upgrade_homing: never
 rolling_upgrade_order: []

@@ -114,6 +114,11 @@ argument_specs:
         type: str
         choices: [fail, auto, stop, skip]
         default: fail
+      rolling_upgrade_stay:
+        description: Guests that go down with their node instead of migrating, as a list or a selector.
+        type: raw
+        default: []
+        version_added: 1.5.0
       rolling_upgrade_relax_ha_rules:
         description: >-
           If an HA rule keeps guests apart and leaves no node for one of them, let two of them share a node. The rule is

@@ -8,6 +8,7 @@ from dataclasses import replace
 from typing import Any
 
 from ansible_collections.pve.mobility.plugins.module_utils.checks.finding import Severity
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.node_facts import NodeFacts
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.thresholds import Thresholds
 from ansible_collections.pve.mobility.plugins.module_utils.model.guests.guest_config import parse_guest_config
@@ -29,11 +30,17 @@ def beside(*others: Guest, guest: Guest = VM, balloon: int = 0, used: int = 0, *
         configs.append(parse_guest_config(others[0].vmid, "qemu", "pve2", row))
     nodes = tuple(replace(node, mem=used if node.name == "pve2" else 0) for node in NODES)
     state = {"guests": (guest, *others), "guest_configs": tuple(configs), "nodes": nodes}
+    if used:
+        state["node_facts"] = (NodeFacts("pve2", zfs_cache=0),)
     return move(guest, state=state, **more)
 
 
 def cores(number: int, guest: Guest = VM) -> MoveFacts:
     return move(replace(guest, maxcpu=number), {**VM_DISK, "cores": number // 2, "sockets": 2})
+
+
+def busy(guest: float, node: float) -> MoveFacts:
+    return move(replace(VM, maxcpu=2, cpu=guest), state={"nodes": tuple(replace(item, cpu=node) for item in NODES)})
 
 
 def away(number: int, node: str = "pve1", memory: int = 4, cpus: float = 2) -> Guest:
@@ -78,6 +85,8 @@ FIXTURES = [
         lambda: move(replace(VM, maxmem=65 * GIB)),
         lambda: move(replace(VM, maxmem=64 * GIB)),
     ),
+    Fixture("cpu-busy", lambda: busy(guest=0.5, node=0.88), lambda: busy(guest=0.5, node=0.8)),
+    Fixture("cpu-busy", lambda: busy(guest=0.5, node=1.0), lambda: busy(guest=0.1, node=1.0)),
     Fixture("cpu-too-many", lambda: cores(18), lambda: cores(16)),
     Fixture(
         "cpu-headroom",
@@ -106,7 +115,7 @@ def test_ballooning_lets_a_guest_in_but_is_told() -> None:
 
 
 def test_what_the_node_itself_uses_counts_beside_its_guests() -> None:
-    """Of the 56 GiB, 20 are those of a guest, which takes them along when it leaves; a cache is no reason to block."""
+    """Of the 56 GiB, 20 are those of a guest, which takes them along when it leaves."""
     facts = beside(BIG, used=56 * GIB, balloon=GIB, thresholds=Thresholds(memory_headroom=6))
     (finding,) = (item for item in judged(facts) if item.id in ("memory", "memory-headroom"))
     assert (

@@ -37,7 +37,7 @@ from ...work.report import Report
 from ..executor.ha_rules import require_right_to_relax
 from ..locate import read_resources
 from ..move.in_flight import InFlightReader
-from ..move.policy import resolve_placement
+from ..move.policy import require_stay_matches, resolve_placement
 from ..move.way import uses_of_move
 from ..rights import Rights, missing_privileges, read_rights, refuse_missing, require_privileges
 from ..selector import Selector
@@ -79,6 +79,8 @@ def resolve_guests(session: Session, request: DrainRequest) -> DrainRequest:
         raise Invalid(
             f"In maintenance mode, the HA manager would move {format_short_list(managed)}. Omit exclude or maintenance."
         )
+    if request.plan is None and not request.nodes:
+        require_stay_matches(request.policy, seen.guests)
     policy = resolve_placement(request.policy, seen.guests, seen.nodes)
     return replace(request, policy=replace(policy, exclude=policy.exclude | {guest.vmid for guest in excluded}))
 
@@ -245,6 +247,9 @@ def _require_policy_kept(work: DrainRecord, request: DrainRequest, plan: Plan, s
     problems = [
         f"{vmid} is excluded, but is part of the plan. Create it again." for vmid in sorted(touched & policy.exclude)
     ]
+    if step.node and not request.nodes:
+        moved = sorted(policy.staying.intersection(move.guest for move in moves))
+        problems += [f"stay selects {vmid}, but the plan migrates it. Create the plan again." for vmid in moved]
     if policy.max_down:
         guests = read_resources(work.session).guests
         problems += budget_problems(guests if step.node else work.as_started(guests), policy, moves, stays)

@@ -87,6 +87,7 @@ class DrainRequest:
             "stopped": str(policy.stopped).lower(),
             "relax_ha_rules": str(policy.relax_ha_rules).lower(),
             "exclude": ",".join(map(str, sorted(policy.exclude))) or "none",
+            "stay": ",".join(policy.stay) or "none",
             **{name: _as_text(getattr(policy if hasattr(policy, name) else self.move, name)) for name in KEPT},
         }
 

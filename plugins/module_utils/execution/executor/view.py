@@ -88,7 +88,8 @@ class ClusterView:
         now = self.session.clock.monotonic()
         if self._state is None or now > self._state_until:
             parts = SnapshotParts(EVERYTHING, Selector(nodes=frozenset(self.nodes)))
-            self._state = after_temporary_tasks(collect_snapshot(self.session, parts))
+            fresh = after_temporary_tasks(collect_snapshot(self.session, parts))
+            self._state = fresh if self._state is None else _with_own_memory_of(self._state, fresh)
             self._state_until = now + max(SNAPSHOT, SHARE * (self.session.clock.monotonic() - now))
         return self._state
 
@@ -137,3 +138,10 @@ class ClusterView:
             self._time = found, now
         then, at = self._time
         return int(then + now - at)
+
+
+def _with_own_memory_of(earlier: ClusterState, state: ClusterState) -> ClusterState:
+    """Return a snapshot with what the nodes needed for themselves before. Now, arriving guests would count as that."""
+    before = {facts.name: facts.memory_own for facts in earlier.node_facts if facts.memory_own is not None}
+    nodes = (replace(facts, memory_own=before.get(facts.name, facts.memory_own)) for facts in state.node_facts)
+    return replace(state, node_facts=tuple(nodes))

@@ -57,6 +57,7 @@ class MoveObserver:
     :ivar refusal: the log of a request that the HA manager's command refused.
     :ivar remedy: what the operator has to do because the move has failed.
     :ivar outage_s: the seconds from the shutdown to the start of a guest that has restarted; 0 if unknown.
+    :ivar boot_s: the seconds from that start until the guest served; None if that could not be seen.
     :ivar called_off: why the task was cancelled before its switch.
     """
 
@@ -75,6 +76,7 @@ class MoveObserver:
     remedy: str = ""
     refusal: tasks.TaskLog | None = None
     outage_s: float = 0.0
+    boot_s: int | None = None
     called_off: str = ""
     _log: tasks.TaskLog | None = None
 

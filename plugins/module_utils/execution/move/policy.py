@@ -11,6 +11,7 @@ from typing import Any, TypeVar
 from ...api.session import Session
 from ...checks.judge import move_kinds
 from ...common.quantity import parse_rate_kib, parse_seconds
+from ...inputs.guests import GuestIndex, as_words, select_guests
 from ...inputs.placement import build_placement, parse_placement
 from ...model.cluster.resources import Guest, Node
 from ...model.guests.startup import STOP_TIMEOUT_S
@@ -102,6 +103,7 @@ def parse_move_policy(options: Mapping[str, Any], *, parallel_in_all: bool = Fal
         pinned=Pinned(given.get("pinned", "fail")),
         relax_ha_rules=given.get("relax_ha_rules", False),
         stopped=given.get("stopped", True),
+        stay=tuple(as_words(given.get("stay"), "stay")),
         to=unique_names(options.get("to")) or None,
         max_down=parse_max_down(options.get("max_down")),
         rules=parse_placement(options.get("placement")),
@@ -154,6 +156,19 @@ def read_proofs(
 def resolve_placement(
     policy: _Policy, guests: Collection[Guest], nodes: Collection[Node], *, lenient: bool = False
 ) -> _Policy:
-    """Return the policy with its placement rules resolved to guests; see :func:`build_placement`."""
+    """Return the policy with its placement rules and ``stay`` resolved to guests; see :func:`build_placement`.
+
+    ``stay`` need not match here: a node that reboots does not report the names of its guests.
+    """
     placement = build_placement(policy.rules, policy.max_down, guests, [node.name for node in nodes], lenient=lenient)
-    return replace(policy, judge=replace(policy.judge, placement=placement))
+    staying = GuestIndex(guests, lenient=True).select(policy.stay, "stay") if policy.stay else ()
+    judge = replace(policy.judge, placement=placement)
+    return replace(policy, judge=judge, staying=frozenset(guest.vmid for guest in staying))
+
+
+def require_stay_matches(policy: Policy, guests: Collection[Guest]) -> None:
+    """Refuse new work if a part of ``stay`` selects no guest.
+
+    :raises Invalid: it does not, probably because of a typing error.
+    """
+    select_guests(policy.stay, guests, "stay")

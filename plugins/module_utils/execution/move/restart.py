@@ -218,9 +218,11 @@ class RestartFollower(MoveFollower):
         if moving.restarted_by_us:
             self.outage_s = restart_outage_s(self.session, moving)
         with self._waiting(f"the proof {moving.proof}" if moving.proof else "its guest agent"):
-            self.notes += yield from await_boot(
+            booted = yield from await_boot(
                 cluster, self.arrived_guest, self.proofs, agent=moving.agent, in_budget=moving.in_budget
             )
+        self.notes += booted.warnings
+        self.boot_s = booted.seconds
         self._is_up = True
 
     def _start_partners(self, cluster: ClusterSteps) -> Steps:
@@ -303,7 +305,8 @@ class RestartFollower(MoveFollower):
         except MobilityError as problem:
             return [f"It does not start on {guest.node}: {problem.message}"]
         with ignoring(TaskFailed), self._waiting("its guest agent"):
-            warnings += yield from await_boot(cluster, guest, self.proofs, agent=self.moving.agent, in_budget=False)
+            booted = yield from await_boot(cluster, guest, self.proofs, agent=self.moving.agent, in_budget=False)
+            warnings += booted.warnings
         return warnings if guest.running else [f"It was started again on {guest.node}.", *warnings]
 
     def _start_after_arrival(self, cluster: ClusterSteps, guest: Guest) -> Steps:

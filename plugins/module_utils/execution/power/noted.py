@@ -91,7 +91,7 @@ def start_noted(records: Records, guests: Collection[Guest]) -> NotedStarts:
     sentences = [f"{guest.label} is off until its move has ended and this is run again." for guest in busy]
     failed: dict[int, str] = {}
     try:
-        failed = start_all(OwedStarts(records), due) if due else {}
+        failed = start_all(OwedStarts(records), due).failed if due else {}
     except PermissionDenied as error:
         failed = {guest.vmid: error.message for guest in due}
     try:

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
-from typing import Any
+from typing import Any, NamedTuple
 
 from ...api import read
 from ...api.errors import ApiError, MobilityError, PermissionDenied, TaskFailed
@@ -26,10 +26,21 @@ from ..guest.halted import halted_by
 from ..guest.proofs import NO_PROOFS, Proofs
 from ..locate import LIST_LAG_S, read_resources
 from ..rights import read_rights, require_privileges
-from .booted import await_boot
+from .booted import await_boot, read_uptime
 from .comeback import bring_back, commands_to_start
 from .owed import OwedStarts
 from .reading import POLL, read_power
+
+
+class Started(NamedTuple):
+    """The outcome of starts, by VMID.
+
+    :ivar failed: why guests do not serve.
+    :ivar boots: the seconds that the others have needed to boot; None if that could not be seen.
+    """
+
+    failed: dict[int, str]
+    boots: dict[int, int | None]
 
 
 def guest_row(guest: Guest, state: str) -> dict[str, Any]:
@@ -61,7 +72,7 @@ def start_stopped(
     if not due:
         return []
     guests = [guest for guest in session.retry(lambda: read_resources(session)).guests if guest.vmid in due]
-    failed = _start_in_order(session, guests, lease, proofs)
+    failed, boots = _start_in_order(session, guests, lease, proofs)
     if len(guests) < len(due):
         # The others were deleted, unless this user may not see them.
         require_privileges(read_rights(session), ["drain"], "to find the guests that were shut down")
@@ -70,7 +81,9 @@ def start_stopped(
     wait_until_listed_as_running(session, running)
     if any(guest.managed for guest in guests):
         guests = [guest for guest in session.retry(lambda: read_resources(session)).guests if guest.vmid in due]
-    rows = [guest_row(guest, "started") for guest in guests if guest.vmid in running]
+    rows = [
+        guest_row(guest, "started") | {"boot_s": boots.get(guest.vmid)} for guest in guests if guest.vmid in running
+    ]
     require_started(session, guests, failed, started=rows)
     return rows
 
@@ -84,18 +97,21 @@ def wait_until_listed_as_running(session: Session, vmids: Collection[int]) -> No
     wait(are_listed, session.clock, session.clock.monotonic() + LIST_LAG_S, POLL, "the list of guests")
 
 
-def _start_in_order(session: Session, guests: Sequence[Guest], lease: Lease, proofs: Proofs) -> dict[int, str]:
-    """Start guests as a node does when it boots, also after one has failed. Return by ID why some do not serve."""
+def _start_in_order(session: Session, guests: Sequence[Guest], lease: Lease, proofs: Proofs) -> Started:
+    """Start guests as a node does when it boots, also after one has failed."""
     startups = {guest.vmid: _read_startup(session, guest) for guest in guests} if len(guests) > 1 else {}
     servers = {debt.vmid: debt.servers for debt in lease.record.stopped if debt.servers}
     groups = start_groups(guests, lambda guest: startups.get(guest.vmid, Startup()), servers)
     failed: dict[int, str] = {}
+    boots: dict[int, int | None] = {}
     for group in groups:
-        failed |= start_all(OwedStarts(lease.records, lease), group, proofs)
+        started = start_all(OwedStarts(lease.records, lease), group, proofs)
+        failed |= started.failed
+        boots |= started.boots
         if group is not groups[-1]:
             delays = {guest: startups[guest.vmid].up_s for guest in group if guest.vmid not in failed}
             _wait_for_delays(session, lease, delays)
-    return failed
+    return Started(failed, boots)
 
 
 def _read_startup(session: Session, guest: Guest) -> Startup:
@@ -120,13 +136,6 @@ def _wait_for_delays(session: Session, lease: Lease, delays: Mapping[Guest, int]
     wait(is_over, session.clock, None, POLL, f"the startup delay of {labels}")
 
 
-def read_uptime(session: Session, guest: Guest) -> int:
-    """Return the seconds since a guest was started; 0 if it is off, or that is unknown."""
-    with ignoring(ApiError):
-        return int(read.current_status(session, guest).get("uptime") or 0)
-    return 0
-
-
 def start_left_off(session: Session, lease: Lease, report: Report) -> None:
     """Start the guests that an interrupted run has left off in the middle of a move with a restart.
 
@@ -138,7 +147,7 @@ def start_left_off(session: Session, lease: Lease, report: Report) -> None:
     restarting_vms = {changes.vmid for changes in lease.record.changes if changes.restarted}
     moved = (guest for guest in read_resources(session).guests if guest.vmid in vmids and not guest.lock)
     guests = [guest for guest in moved if _was_asked_to_shut_down(session, guest, guest.vmid in restarting_vms)]
-    require_started(session, guests, start_all(OwedStarts(lease.records, lease), guests))
+    require_started(session, guests, start_all(OwedStarts(lease.records, lease), guests).failed)
     wait_until_listed_as_running(session, {guest.vmid for guest in guests} | (restarting_vms & vmids))
     for guest in guests:
         report.say(f"  {guest.label}  is running again; an interrupted move had left it off")
@@ -161,22 +170,27 @@ def _was_asked_to_shut_down(session: Session, guest: Guest, restarts: bool) -> b
     return power.is_off or power.is_going_down or is_late or power.guest.hastate == "relocate"
 
 
-def start_all(owed: OwedStarts, guests: Sequence[Guest], proofs: Proofs = NO_PROOFS) -> dict[int, str]:
-    """Start guests, all at a time, and wait until they have booted. Return by ID why some have not."""
+def start_all(owed: OwedStarts, guests: Sequence[Guest], proofs: Proofs = NO_PROOFS) -> Started:
+    """Start guests, all at a time, and wait until they have booted."""
     cluster = ClusterSteps(owed.records.session)
     debts = {debt.vmid: debt for debt in owed.lease.record.stopped} if owed.lease is not None else {}
-    lanes = {guest.vmid: _start(cluster, guest, owed, debts.get(guest.vmid), proofs) for guest in guests}
+    boots: dict[int, int | None] = {}
+
+    def lane(guest: Guest) -> Steps:
+        boots[guest.vmid] = yield from _start(cluster, guest, owed, debts.get(guest.vmid), proofs)
+
+    lanes = {guest.vmid: lane(guest) for guest in guests}
     what = f"{format_short_list([guest.label for guest in guests])} to start"
     keep_alive = owed.lease.keep_alive if owed.lease is not None else lambda: None
     errors: dict[int, MobilityError] = cluster.run(cluster.side_by_side(lanes), what, keep_alive)
     for error in errors.values():
         if isinstance(error, PermissionDenied):
             raise error
-    return {vmid: error.message for vmid, error in errors.items()}
+    return Started({vmid: error.message for vmid, error in errors.items()}, boots)
 
 
 def _start(cluster: ClusterSteps, guest: Guest, owed: OwedStarts, debt: RecordedGuest | None, proofs: Proofs) -> Steps:
-    """Wait for the storages that guests serve, start the guest, and wait until it has booted."""
+    """Wait for the storages that guests serve, start the guest, and return the seconds of its boot."""
     clock = cluster.session.clock
     until = clock.monotonic() + proofs.timeout
     if debt is not None and debt.servers:
@@ -184,9 +198,11 @@ def _start(cluster: ClusterSteps, guest: Guest, owed: OwedStarts, debt: Recorded
             yield POLL
     warnings = yield from bring_back(cluster, guest, owed)
     agent = debt is not None and debt.agent
-    warnings += yield from await_boot(cluster, guest, proofs, agent=agent, in_budget=proofs.is_in_budget(guest))
+    booted = yield from await_boot(cluster, guest, proofs, agent=agent, in_budget=proofs.is_in_budget(guest))
+    warnings += booted.warnings
     if warnings and clock.announce is not None:
         clock.announce(f"  {' '.join(warnings)}")
+    return booted.seconds
 
 
 def _has_its_storages(session: Session, guest: Guest) -> bool:

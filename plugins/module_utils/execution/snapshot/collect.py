@@ -9,7 +9,7 @@ another node, or a guest has a VNC clipboard. A local storage with cloud-init dr
 for each node, and so is one with unused disks or disks of stopped or HA guests, for their nodes. A guest with snapshots
 costs 1 more, and 1 for each snapshot. Nodes and guests alone are 1 request. Ceph is 7 more where the nodes run it.
 A storage with inserted ISOs is 1 more for the nodes of their VMs. See also :mod:`networks`, :mod:`mappings`,
-:mod:`replicas`, :mod:`usage`, :mod:`layouts`, :mod:`pool_health`, :mod:`failures` and ``FEW_GUESTS``.
+:mod:`memory`, :mod:`replicas`, :mod:`usage`, :mod:`layouts`, :mod:`pool_health`, :mod:`failures` and ``FEW_GUESTS``.
 
 A guest that moves while it is being read is looked up again, once; one that vanishes is left out.
 """
@@ -37,10 +37,12 @@ from .agents import AgentAddresses
 from .ceph import read_ceph_part
 from .cluster import ClusterReading
 from .discs import DiscReading
+from .guest_times import GuestTimesReading
 from .guests import GuestReading
 from .history import HistoryReading
 from .layouts import LayoutReading
 from .mappings import MappingReading
+from .memory import with_own_memory
 from .networks import with_network_evidence
 from .nodes import NodeReading
 from .offsite import offsite_places_with_moves
@@ -111,6 +113,9 @@ def collect_snapshot(session: Session, wanted: SnapshotParts, seen: Resources | 
             nodes = tuple(node for node in seen.nodes if wanted.nodes is None or node.name in wanted.nodes)
             fields |= _read_fields(session, reader, wanted, nodes, chosen)
             fields["nodes"] = with_cordons(seen.nodes, fields["cordons"])
+            if "node_facts" in wanted.parts:
+                storages = fields.get("storages", ())
+                fields["node_facts"] = with_own_memory(reader, fields["node_facts"], seen.guests, storages)
             if "ceph" in wanted.parts:
                 fields["ceph"] = read_ceph_part(reader, [node.name for node in seen.nodes], fields["node_facts"])
             unknown = reader.unknown
@@ -197,14 +202,17 @@ def _read_fields(
     if for_moves:
         later += discs.steps(configs.guests(), configs.found)
         later += failures.steps({node.name for node in asked if node.name not in reader.dead})
+    times = GuestTimesReading(reader, configs.guests(), configs.found)
     if "history" in parts:
         later += history.steps()
+        later += times.steps(node.name for node in asked if node.name not in reader.dead)
     reader.each(later)
     discs.ask_shells(session)
     nodes.storages = {node: health.completed(layouts.completed(rows)) for node, rows in nodes.storages.items()}
     _note_silent_nodes(reader, parts, asked, by_node)
     fields = cluster.fields(guests, nodes.jobs)
     if "history" in parts:
+        fields["guest_times"] = times.found(history.found())
         fields["offsite"] = offsite_places_with_moves(
             reader.session(), cluster.records, [node.name for node in asked if node.name not in reader.dead]
         )

@@ -16,7 +16,7 @@ from ...api.task_list import (
     TaskList,
     search_tasks,
 )
-from ...api.tasks import TaskLog
+from ...api.tasks import TaskLog, container_shutdown_s
 from ...common.ignoring import log_ignored
 from ...model.cluster.history import ObservedMove
 from ...model.cluster.resources import Guest, Node
@@ -90,5 +90,6 @@ class HistoryReading:
                 bytes=progress.carried,
                 downtime_ms=progress.downtime_ms,
                 rate=mean(rates.values()) if rates else None,
+                shutdown_s=container_shutdown_s(lines),
             )
         )

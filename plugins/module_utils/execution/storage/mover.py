@@ -247,7 +247,8 @@ class DiskMover:
         try:
             work.was_started = not (yield from cluster.ask(self._is_guest_running))
             warnings = yield from bring_back(cluster, work.guest, OwedStarts(Records(self.session)))
-            warnings += yield from await_boot(cluster, work.guest, NO_PROOFS, agent=self._had_agent, in_budget=False)
+            booted = yield from await_boot(cluster, work.guest, NO_PROOFS, agent=self._had_agent, in_budget=False)
+            warnings += booted.warnings
         except MobilityError as failure:
             text = f"{work.guest.label} could not be started again: {failure.message}"
             if work.trouble is None:

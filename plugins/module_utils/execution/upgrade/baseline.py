@@ -12,6 +12,7 @@ from functools import partial
 from typing import Any
 
 from ...api.errors import ApiError
+from ...checks.pinned import STAY
 from ...common.ignoring import ignoring
 from ...model.state import ClusterState
 from ...planning.placement.plan import Fate, Plan, StepKind
@@ -31,7 +32,7 @@ def refuse_late_failures(task: UpgradeTask, plan: Plan, state: ClusterState) -> 
     :raises Blocked: a check of the cluster fails.
     """
     stopping = [stay.guest for stay in plan.stays if stay.fate is Fate.STOP]
-    if plan.pinned == Pinned.AUTO.value:
+    if plan.pinned == Pinned.AUTO.value or any(STAY in stay.findings for stay in plan.stays):
         # A disc must not come out for the first node, if the token cannot finish the work on the second.
         require_privileges_for(read_rights(task.session), plan.moves, stopping, state, Policy())
     require_right_to_relax(task.session, plan.moves)

@@ -13,6 +13,7 @@ from ...api.errors import Invalid
 from ...common.codec import deserialize, serialize
 from ...common.quantity import parse_seconds
 from ...common.spelling import suggest_name
+from ...inputs.guests import as_words
 from ...model.software.hypervisor import Versions
 from ...planning.placement.budgets import parse_max_down
 from ...planning.upgrade.policy import UpgradePolicy
@@ -108,6 +109,7 @@ def from_variables(variables: Mapping[str, Any], explicit: Collection[str] = ())
     options = {**variables, "target_storage": variables["target_storage"] or None}
     options["goal"] = options["goal"].strip()
     options["max_down"] = parse_max_down(options["max_down"])
+    options["stay"] = as_words(options["stay"], "stay")
     units = {name: read for name, read in UNITS.items() if options.get(name) is not None}
     units |= {f"{name}_timeout": parse_seconds for name in _TIMEOUTS}
     for name, read in units.items():

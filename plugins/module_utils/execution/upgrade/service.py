@@ -22,7 +22,8 @@ from ...planning.upgrade.onboot import started_by_boot
 from ..executor import maintenance
 from ..guest.changes import undo_changes
 from ..node import noout
-from ..power.recorded import guest_row, read_uptime, start_stopped
+from ..power.booted import read_uptime
+from ..power.recorded import guest_row, start_stopped
 from ..power.shutdown import killed_error, was_killed
 from ..selector import Selector
 from ..snapshot.collect import SnapshotParts, collect_snapshot
@@ -122,9 +123,10 @@ def start_guests(run: UpgradeRun, names: Sequence[str], but: Collection[int] = (
     failure = ""
     failed: Sequence[int] = ()
     try:
-        start_stopped(run.session, run.lease, nodes=names, but=but, proofs=proofs_after(run))
+        started = start_stopped(run.session, run.lease, nodes=names, but=but, proofs=proofs_after(run))
     except TaskFailed as error:
-        failure, failed = error.message, error.details["guests"]
+        failure, failed, started = error.message, error.details["guests"], error.details["started"]
+    boots = {row["vmid"]: row["boot_s"] for row in started}
     accepted = GUESTS_CHECK in run.request.accept_checks
     guests = list(filter(None, map(run.task.resources().guest, due))) if due else []
     for guest in guests:
@@ -132,7 +134,8 @@ def start_guests(run: UpgradeRun, names: Sequence[str], but: Collection[int] = (
         if guest.vmid not in failed:
             started_at = run.task.records.now() - read_uptime(run.session, guest)
             outage_s = max(0, started_at - due[guest.vmid].since)
-            run.note(name, stopped=[guest_row(guest, "started again") | {"outage_s": outage_s}])
+            times = {"outage_s": outage_s, "boot_s": boots.get(guest.vmid)}
+            run.note(name, stopped=[guest_row(guest, "started again") | times])
         elif accepted:
             text = f"{guest.label} did not start again and stays off (accept_checks={GUESTS_CHECK})."
             run.note(name, stopped=[guest_row(guest, "stopped")], notes=[text])

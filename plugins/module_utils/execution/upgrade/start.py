@@ -37,6 +37,7 @@ from ...work.stores import FileStore
 from ...work.user_cfg import MONITOR
 from ..guest.debts import review
 from ..locate import find_node
+from ..move.policy import require_stay_matches
 from ..node.ready import NODE_CHECKS
 from ..packages import major
 from ..packages.apt import Apt
@@ -265,6 +266,8 @@ def _make_plan(
     policy = replace(task.policy(choices, wanted), canary=not done, failing=failing_now(task, state.guests))
     policy = replace(policy, major=choices.major, own_restart="restart" in task.request.hooks)
     policy = policy.with_debts(away, debts.changes)
+    if earlier is None:
+        require_stay_matches(policy, state.guests)
     if earlier is None and task.request.audit != "never":
         _audit(task, state, policy)
     new_plan = with_onboot(plan_upgrade(state, policy, away), state, choices.keep_stopped)

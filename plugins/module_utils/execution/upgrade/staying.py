@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Guests that stay on a node with ``pinned=auto``: they run during its installation, and are off for its restart."""
+"""Guests that stay, by ``pinned=auto`` or ``stay``: they run during the installation, and are off for the reboot."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from ...common.ignoring import ignoring
 from ...common.quantity import format_duration, format_short_clauses
 from ...model.cluster.resources import Guest
 from ...planning.placement.plan import Fate, Stay
-from ...planning.placement.policy import Pinned
+from ...planning.placement.policy import stops_late
 from ...planning.upgrade.next_step import next_step
 from ...planning.upgrade.progress import NodeStep
 from ...work.engine import wait
@@ -41,7 +41,7 @@ _PARTS = frozenset({"guests", "guest_configs", "storages"})
 def may_run_on(run: UpgradeRun, names: Sequence[str]) -> bool:
     """Return whether guests that stay on these nodes run during the installation. Not so for a new major release."""
     progress = run.progress
-    return progress.choices.pinned is Pinned.AUTO and not any(map(progress.is_major, names))
+    return stops_late(progress.choices.pinned, progress.choices.stay) and not any(map(progress.is_major, names))
 
 
 def guests_of(run: UpgradeRun, name: str) -> list[Guest]:

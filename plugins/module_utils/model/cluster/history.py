@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Past migrations, whose rates are used to plan time windows instead of the sizes of disks."""
+"""Past migrations, shutdowns and boots, by which plans estimate their time and their downtime."""
 
 from __future__ import annotations
 
@@ -22,6 +22,7 @@ class ObservedMove:
     :ivar rate: the bytes a second during the copy, according to the log; None if the copy took less than a second or
         two.
     :ivar downtime_ms: pause of a live migration; None for all others.
+    :ivar shutdown_s: the part of ``seconds`` in which a container shut down; None if the task did not shut it down.
     """
 
     upid: TaskId
@@ -34,6 +35,16 @@ class ObservedMove:
     bytes: int = 0
     downtime_ms: int | None = None
     rate: float | None = None
+    shutdown_s: int | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class GuestTimes:
+    """The seconds that a guest has needed to shut down, and from its start until it served; None if not seen."""
+
+    vmid: int
+    shutdown_s: float | None = None
+    boot_s: float | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -57,7 +57,8 @@ class NodeFacts:
     Memory in bytes. ``clock_offset`` in seconds against the node that the API answered on, good to ten seconds: it is
     told from what the local HA resource managers wrote last. ``machines`` are those that QEMU there can start.
     ``links`` are corosync's addresses of the node, link 0 first. ``updates`` are the versions that ``packages`` and the
-    kernel can be upgraded to. ``network`` says how far ``interfaces`` can be trusted.
+    kernel can be upgraded to. ``network`` says how far ``interfaces`` can be trusted. ``memory_own`` is what the
+    node needs for itself, and ``zfs_cache`` is only read where that is much; see :mod:`memory`.
     """
 
     name: NodeName
@@ -70,6 +71,8 @@ class NodeFacts:
     memory_total: int | None = None
     memory_used: int | None = None
     memory_free: int | None = None
+    memory_own: int | None = None
+    zfs_cache: int | None = None
     swap_total: int | None = None
     uptime: int | None = None
     clock_offset: float | None = None

@@ -22,7 +22,8 @@ class Guest:
     ``status`` may lag by ten seconds, ``name`` and ``maxmem`` too; ``node``, ``lock`` and ``hastate`` do not.
     ``hastate`` is None when the HA manager does not know the guest. ``maxmem``/``maxdisk`` in bytes;
     ``mem`` is what it uses of its memory, ``memhost`` what its node holds of it (0 before Proxmox VE 9);
-    ``write_rate`` is how many bytes a second it has written to its disks since it started.
+    ``write_rate`` is how many bytes a second it has written to its disks since it started;
+    ``cpu`` is the share of its virtual CPUs that is busy.
     """
 
     vmid: int
@@ -41,6 +42,7 @@ class Guest:
     mem: int = 0
     memhost: int = 0
     write_rate: int = 0
+    cpu: float = 0.0
 
     @property
     def label(self) -> str:
@@ -78,6 +80,10 @@ class Guest:
         return min(self.maxmem, self.memhost or self.mem) or self.maxmem
 
     @property
+    def busy_threads(self) -> float:
+        return self.cpu * self.maxcpu if self.running else 0.0
+
+    @property
     def sid(self) -> str:
         """The guest's ID in the HA manager, such as ``vm:100``."""
         prefix = "vm" if self.type == "qemu" else "ct"
@@ -102,6 +108,7 @@ class Node:
 
     :ivar maintenance: whether the node is in HA maintenance mode.
     :ivar cordon: the kind of recorded work that keeps guests away from the node, such as ``drain``.
+    :ivar cpu: the share of its threads that is busy.
     """
 
     name: NodeName
@@ -111,6 +118,7 @@ class Node:
     mem: int = 0
     maxcpu: float = 0.0
     cordon: str = ""
+    cpu: float = 0.0
 
     @property
     def takes_guests(self) -> bool:

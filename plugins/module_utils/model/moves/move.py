@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
 
+from ..cluster.memory import Load
 from ..cluster.resources import Guest, Node
 from ..cluster.thresholds import Thresholds
 from ..guests.guest_config import GuestConfig
@@ -18,7 +19,7 @@ from ..ha.ha_config import HaRule
 from ..ha.manager import HaStatus
 from ..records.guest_changes import GuestChanges
 from ..replication.jobs import ReplicationJob
-from ..state import ClusterState, Load
+from ..state import ClusterState
 from ..storage.disk import DiskKind
 from .discs import discs_to_eject, without_discs
 from .predicted_precondition import local_disks, predict_precondition
@@ -213,9 +214,11 @@ class MoveFacts:
         state = self.state
         load = state.loads.get(self.target.name) or Load()
         if self.arriving:
-            arriving = Load.total(map(state.load_of, self.arriving))
-            # Count the maximum of what arrives: ballooning takes no memory from a guest while it is being moved.
-            load += Load(arriving.memory, least=arriving.memory, used=arriving.memory, cpus=arriving.cpus)
+            # A move may still be followed when its guest is on the target already.
+            guests = filter(None, map(state.guest, self.arriving))
+            arriving = Load.total(state.load_of(guest.vmid) for guest in guests if guest.node != self.target.name)
+            # Ballooning takes no memory from a guest while it is being moved.
+            load += Load(arriving.memory, least=arriving.memory, used=arriving.used, cpus=arriving.cpus)
         if self.leaving:
             load -= Load.total(map(state.load_of, self.leaving))
         return load

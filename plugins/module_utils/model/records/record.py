@@ -366,14 +366,15 @@ def printable_line(text: str) -> str:
 def format_of(record: WorkRecord) -> int:
     """Return the oldest format that holds a record, so that older controllers can finish as much work as possible.
 
-    They would drop the changes of guests or the order of their starts without a word, and take ``pinned=auto`` for a
-    damaged record.
+    They would drop the changes of guests, the order of their starts or ``stay`` without a word, and take
+    ``pinned=auto`` for a damaged record.
     """
-    if any(debt.servers or debt.agent for debt in record.stopped):
-        return 6
     choices = record.data.get("choices")
-    is_auto = isinstance(choices, Mapping) and choices.get("pinned") == "auto"
-    return 5 if record.owed_changes or is_auto else 4
+    if not isinstance(choices, Mapping):
+        choices = {}
+    if choices.get("stay") or any(debt.servers or debt.agent for debt in record.stopped):
+        return 6
+    return 5 if record.owed_changes or choices.get("pinned") == "auto" else 4
 
 
 def encode_record(record: WorkRecord) -> str:

@@ -152,7 +152,7 @@ class NodeFailures:
         cluster = _SurvivingNodes(
             frozenset(item.name for item in others if not item.maintenance),
             state=self._state,
-            ledger=replace(self._ledger, memory=dict(self._ledger.memory), devices=dict(self._ledger.devices)),
+            ledger=self._ledger.copy(),
             busy=Counter(self._busy),
             where=ChainMap({item.guest.vmid: set() for item in items}, self._where),
         )

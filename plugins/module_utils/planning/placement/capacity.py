@@ -6,47 +6,64 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
+from ...checks.capacity import MEMORY
 from ...checks.receiving_pool import usable_bytes
 from ...common.quantity import format_size
-from ...model.cluster.resources import Guest, Node
+from ...model.cluster.memory import NodeMemory
+from ...model.cluster.resources import Guest
 from ...model.cluster.thresholds import Thresholds
 from ...model.guests.guest_config import GuestConfig
 from ...model.moves.mapped_devices import free_devices, wanted_device_counts
 from ...model.moves.move import MoveFacts
 from ...model.moves.volume_transfer import Route
-from ...model.state import ClusterState, Load
+from ...model.state import ClusterState
 
 NO_MEMORY = "no-memory"
 NO_STORAGE = "no-storage"
-OVERCOMMITS = frozenset({NO_MEMORY, NO_STORAGE})
+OVERCOMMITS = frozenset({MEMORY.id, NO_STORAGE})
 """The IDs with which a user accepts that a plan promises more than a node has."""
 
 
 @dataclass(frozen=True, slots=True)
 class ResourceNeed:
-    """What a guest takes where it arrives: memory, bytes by storage, and PCI devices by mapping."""
+    """What a guest takes where it arrives: memory, bytes by storage, and PCI devices by mapping.
+
+    :ivar unused: the part of the assigned ``memory`` that it does not use.
+    """
 
     memory: int = 0
     disks: Mapping[str, int] = field(default_factory=dict)
     devices: Mapping[str, int] = field(default_factory=dict)
+    unused: int = 0
+
+    @classmethod
+    def memory_of(cls, guests: Iterable[Guest]) -> ResourceNeed:
+        """Return the memory of those of the guests that run."""
+        memory = used = 0
+        for guest in guests:
+            if guest.running:
+                memory += guest.maxmem
+                used += guest.memory_in_use
+        return cls(memory, unused=memory - used)
 
     @classmethod
     def total(cls, needs: Iterable[ResourceNeed]) -> ResourceNeed:
-        memory = 0
+        memory = unused = 0
         disks = Counter[str]()
         devices = Counter[str]()
         for need in needs:
             memory += need.memory
+            unused += need.unused
             disks.update(need.disks)
             devices.update(need.devices)
-        return cls(memory, disks, devices)
+        return cls(memory, disks, devices, unused)
 
     @classmethod
     def to_start(cls, guest: Guest, config: GuestConfig | None) -> ResourceNeed:
         """Return the memory and devices that the guest needs in order to start."""
-        return cls(guest.maxmem, devices=wanted_device_counts(config))
+        return cls(guest.maxmem, devices=wanted_device_counts(config), unused=guest.maxmem - guest.memory_in_use)
 
 
 def resources_for_move(facts: MoveFacts) -> ResourceNeed:
@@ -58,7 +75,7 @@ def resources_for_move(facts: MoveFacts) -> ResourceNeed:
             disks[volume.to] += route.full_size(volume)
     if not facts.guest.running:
         return ResourceNeed(0, disks)
-    return ResourceNeed(facts.guest.maxmem, disks, wanted_device_counts(facts.config))
+    return replace(ResourceNeed.to_start(facts.guest, facts.config), disks=disks)
 
 
 @dataclass(slots=True)
@@ -68,10 +85,12 @@ class Ledger:
     Both copies of a moving guest count: room is taken on the target when the move starts, and given back on the source
     when it ends.
 
-    A node's memory is what its running guests are promised. At first the headroom is kept, and what the node uses
-    beyond its guests (caches, Ceph, itself) has to fit too; ``relaxed`` only asks that the promises fit, and leaves the
-    rest to the checks. Storage of unknown size has room for anything.
+    At first, a node's memory is what its running guests are assigned, and the headroom is kept. ``relaxed`` only asks
+    that what they use fits beside the node's own need. Storage of unknown size has room for anything.
 
+    :ivar sizes: the bytes that guests can use on each node.
+    :ivar limits: the bytes that may be assigned there.
+    :ivar memory: the bytes that are assigned, of which guests do not use ``unused``.
     :ivar accepted: the IDs from :data:`OVERCOMMITS` that the user accepts. While the ledger is ``relaxed``, it leaves
         these limits to the checks altogether.
     """
@@ -83,13 +102,15 @@ class Ledger:
     relaxed: bool = False
     devices: dict[tuple[str, str], int] = field(default_factory=dict)
     accepted: frozenset[str] = frozenset()
+    unused: dict[str, int] = field(default_factory=dict)
 
     @classmethod
     def of(cls, state: ClusterState, thresholds: Thresholds, accept: Collection[str] = ()) -> Ledger:
         loads = state.loads
+        nodes = {node.name: state.memory_of(node) for node in state.nodes}
         return cls(
-            {node.name: node.maxmem for node in state.nodes},
-            {node.name: _assignable_memory(node, loads[node.name], thresholds.memory_headroom) for node in state.nodes},
+            {name: _memory_for_guests(memory, 0) for name, memory in nodes.items()},
+            {name: _memory_for_guests(memory, thresholds.memory_headroom) for name, memory in nodes.items()},
             {name: load.memory for name, load in loads.items()},
             free={
                 (item.storage, item.node): usable_bytes(item.total, item.avail, thresholds.storage_headroom)
@@ -98,17 +119,30 @@ class Ledger:
             },
             devices=free_devices(state),
             accepted=OVERCOMMITS.intersection(accept),
+            unused={name: load.memory - load.used for name, load in loads.items()},
         )
 
-    def limit(self, node: str) -> int:
-        """Return the bytes that may be assigned; 0 if the node's memory is unknown."""
-        return (self.sizes if self.relaxed else self.limits).get(node, 0)
+    def copy(self) -> Ledger:
+        """Return a ledger in which guests can be placed without changing this one."""
+        return replace(
+            self, memory=dict(self.memory), unused=dict(self.unused), free=dict(self.free), devices=dict(self.devices)
+        )
+
+    def memory_left(self, node: str) -> int:
+        """Return the bytes that further guests may take; negative if too much is taken."""
+        if self.relaxed:
+            return self.sizes.get(node, 0) - self.memory.get(node, 0) + self.unused.get(node, 0)
+        return self.limits.get(node, 0) - self.memory.get(node, 0)
+
+    def memory_taken_by(self, need: ResourceNeed) -> int:
+        """Return the bytes that count against :meth:`memory_left`."""
+        return need.memory - need.unused if self.relaxed else need.memory
 
     def fits(self, node: str, need: ResourceNeed) -> bool:
         """Return whether the node has enough memory, devices and storage left for ``need``."""
-        limit = self.limit(node)
         waived = self.accepted if self.relaxed else ()
-        if need.memory and limit and self.memory.get(node, 0) + need.memory > limit and NO_MEMORY not in waived:
+        is_limited = need.memory and self.sizes.get(node) and MEMORY.id not in waived
+        if is_limited and self.memory_taken_by(need) > self.memory_left(node):
             return False
         if need.devices and self.lacking_device(node, need):
             return False
@@ -125,12 +159,13 @@ class Ledger:
         """Return why a guest that is to start does not fit."""
         if mapping := self.lacking_device(node, need):
             return f"the devices of the mapping {mapping} on {node} are taken by other guests"
-        left = max(0, self.limit(node) - self.memory.get(node, 0))
-        return f"it needs {format_size(need.memory)} of memory, but {node} has only {format_size(left)} left"
+        needed, left = self.memory_taken_by(need), max(0, self.memory_left(node))
+        return f"it needs {format_size(needed)} of memory, but {node} has only {format_size(left)} left"
 
     def take(self, node: str, need: ResourceNeed, times: int = 1) -> None:
         """Subtract ``need`` from what the node has left."""
         self.memory[node] = self.memory.get(node, 0) + times * need.memory
+        self.unused[node] = self.unused.get(node, 0) + times * need.unused
         for storage, size in need.disks.items():
             if (storage, node) in self.free:
                 self.free[storage, node] -= times * size
@@ -147,14 +182,9 @@ class Ledger:
         return (self.memory.get(node, 0) + need.memory) / (self.limits.get(node) or 1)
 
 
-def _assignable_memory(node: Node, load: Load, headroom: float) -> int:
-    """Return the bytes of memory that a node can promise to guests; 0 if its size is unknown.
-
-    :param load: the load of the node's running guests; if their use is unknown, it is inferred from the node's.
-    """
-    if not node.maxmem:
+def _memory_for_guests(memory: NodeMemory, headroom: float) -> int:
+    """Return the bytes that a node has beside its own need and a headroom in percent; 0 if its size is unknown."""
+    if not memory.total:
         return 0
-    used_by_guests = load.used or min(node.mem, load.memory)
-    used_by_node = max(0, node.mem - used_by_guests)
-    without_headroom = int(node.maxmem * (1 - headroom / 100))
-    return max(1, min(without_headroom, node.maxmem - used_by_node))
+    without_headroom = int(memory.total * (1 - headroom / 100))
+    return max(1, min(without_headroom, memory.total - memory.own))

@@ -20,6 +20,7 @@ class Rank(NamedTuple):
     """The sort key of a target. Less is better, and an earlier field outweighs all later ones.
 
     :ivar older: whether the target runs an older release than the guest's node, which the user has accepted.
+    :ivar saturated: whether a busy VM that moves live would be short of processor time on the target.
     :ivar avoided: whether the plan would rather not use the target, for example because it is yet to be upgraded.
     :ivar ha_priority: the priority that HA rules give the target, negated so that a higher one comes first.
     :ivar load: the share of the target's memory that would be taken.
@@ -28,15 +29,16 @@ class Rank(NamedTuple):
 
     older: bool
     grade: TargetGrade
+    saturated: bool
     avoided: bool
     ha_priority: int
     load: float
     arriving: int
 
     @property
-    def worth(self) -> tuple[bool, TargetGrade, bool]:
+    def worth(self) -> tuple[bool, TargetGrade, bool, bool]:
         """The part of the rank that counts more than the number of warnings."""
-        return self.older, self.grade, self.avoided
+        return self.older, self.grade, self.saturated, self.avoided
 
 
 def explain_choice(target: str, ranked: Sequence[Node], rank: Callable[[Node], Rank], refusals: TargetRefusals) -> str:
@@ -65,6 +67,8 @@ def _describe_advantage(best: Rank, second: Rank) -> str:
         return "it keeps more placement rules and backups"
     if best.grade.unhealthy_pool != second.grade.unhealthy_pool:
         return "its pool is healthy"
+    if best.saturated != second.saturated:
+        return "it has processor time left"
     if best.avoided != second.avoided:
         return "it is not needed or emptied later"
     if best.ha_priority != second.ha_priority:

@@ -17,6 +17,7 @@ from ...model.cluster.thresholds import Thresholds
 from ...model.guests.guest_config import MIB
 from ...model.moves.move import Mode, MoveFacts
 from ...model.state import ClusterState
+from .downtime import power_times
 
 _BESIDE = {Mode.ONLINE: 3.0, Mode.RESTART: 3.0, Mode.OFFLINE: 0.7}
 """Seconds before copying, and again after it: connecting, starting the guest on the target, cleaning up."""
@@ -123,7 +124,7 @@ def _fixed_costs(state: ClusterState, rate: float) -> dict[Mode, float]:
             continue
         if config is not None and move.start < config.identity.created:
             continue
-        seconds = move.seconds - move.bytes / (move.rate or rate)
+        seconds = move.seconds - move.bytes / (move.rate or rate) - (move.shutdown_s or 0)
         if state.jobs_of(move.vmid):
             seconds -= 2 * _REPLICA
         costs.append((_mode_of(move, guest), max(1.0, seconds)))
@@ -164,6 +165,11 @@ def _transfers(facts: MoveFacts, rate: float) -> Iterator[tuple[int, float]]:
         yield _memory_bytes_sent(facts.guest, rate), rate
 
 
+def seen_shutdown_s(facts: MoveFacts) -> float:
+    """Return the seconds that the guest of a restart migration has needed to shut down before; else 0."""
+    return power_times(facts.state, facts.guest).seen_shutdown_s if facts.mode is Mode.RESTART else 0.0
+
+
 def estimate_move(facts: MoveFacts, rates: Rates) -> Estimate:
     """Estimate one move. Data that a replica has costs nothing; changes since then are unknown."""
     disks = sum(volume.full_copy for volume in facts.volumes)
@@ -174,6 +180,7 @@ def estimate_move(facts: MoveFacts, rates: Rates) -> Estimate:
     if any(size and part_rate < rate for size, part_rate in parts):
         rate = sent / sum(size / part_rate for size, part_rate in parts)
     overhead = 2 * rates.overhead_seconds(facts.mode, any(volume.replica for volume in facts.volumes))
+    overhead += seen_shutdown_s(facts)
     seconds = sent / rate + overhead + (HA_OVERHEAD if facts.managed else 0.0)
     downtime: float | None = None
     if facts.mode is Mode.ONLINE:

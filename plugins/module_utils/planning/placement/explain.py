@@ -12,7 +12,7 @@ from ...checks.finding import Finding, Severity
 from ...checks.pinned import NO_TARGET
 from ...common.quantity import format_size
 from ...model.cluster.resources import Guest, Node
-from .capacity import NO_MEMORY, NO_STORAGE, Ledger
+from .capacity import NO_MEMORY, NO_STORAGE, Ledger, ResourceNeed
 from .versions import OLDER_RELEASE
 
 ROOM = frozenset({NO_MEMORY, NO_STORAGE, "memory", "space"})
@@ -115,13 +115,13 @@ class TargetRefusals:
             "bring that node back, or change the rule",
         )
 
-    def memory(self, node: str, need: int, ledger: Ledger) -> None:
+    def memory(self, node: str, need: ResourceNeed, ledger: Ledger) -> None:
         """Record that the node has too little memory."""
-        free = max(0, ledger.limit(node) - ledger.memory.get(node, 0))
+        free, needed = max(0, ledger.memory_left(node)), ledger.memory_taken_by(need)
         self._set_reason(
             node,
             NO_MEMORY,
-            f"{node} has {format_size(free)} of memory available, and {format_size(need)} are needed",
+            f"{node} has {format_size(free)} of memory available, and {format_size(needed)} are needed",
             "stop guests that are not needed, or add memory",
         )
 

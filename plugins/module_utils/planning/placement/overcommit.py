@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Suggests overcommitting: plans count promised memory and disk space, but guests may use less."""
+"""Suggests overcommitting: plans count the memory in use and whole disks, but less may do."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from .explain import TargetRefusals
 from .moves import MoveBuilder, find_node
 
 _DOUBTS = {
-    NO_MEMORY: "the plan counts all assigned memory, and guests may use less",
+    NO_MEMORY: "guests may share pages, and the node may have swap",
     NO_STORAGE: "the plan counts whole disks and a headroom, and thin disks may take less",
 }
 
@@ -33,7 +33,7 @@ def offer_overcommit(
     blocking = {found.id for move in moves for found in movers.judge(move).blocking}
     if blocking - {MEMORY.id} or not ledger.fits(name, _filled_on_thin_pools(moves)):
         return
-    needed = blocking | {reasons[0].id}
+    needed = blocking | {MEMORY.id if reasons[0].id == NO_MEMORY else NO_STORAGE}
     disks = ResourceNeed.total(map(resources_for_move, moves)).disks
     if not ledger.fits(name, ResourceNeed(0, disks)):
         needed.add(NO_STORAGE)

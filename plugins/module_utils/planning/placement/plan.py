@@ -94,6 +94,8 @@ class Move:
     :ivar same_pool: whether those are only other IDs of the same pools.
     :ivar why_restart: why a VM does not move live.
     :ivar outage: the seconds for which the guest is off.
+    :ivar downtime: the seconds from the request to shut the guest down until it has booted.
+    :ivar assumed: ``shutdown`` and ``boot``, if ``downtime`` has a usual time for that, and not the guest's own.
     :ivar alone: whether no other move shares the links of its nodes, because the guest is off while it is copied.
     :ivar pending: the keys of the pending changes that its restart applies.
     :ivar killed_after: the seconds after which HA kills the guest if it has not shut down; 0 if HA does not.
@@ -129,6 +131,8 @@ class Move:
     same_pool: bool = False
     why_restart: str = ""
     outage: float = 0.0
+    downtime: float = 0.0
+    assumed: tuple[str, ...] = ()
     alone: bool = False
     pending: tuple[str, ...] = ()
     killed_after: int = 0
@@ -154,6 +158,7 @@ class Stay:
     :ivar findings: the IDs of the findings that keep the guest from moving; none when it may stay.
     :ivar remedy: advice for the user.
     :ivar outage: the seconds for which an upgrade keeps the guest off. After a drain, the user decides that.
+    :ivar downtime, assumed: as of a :class:`Move`.
     :ivar pending: the keys of the pending changes that its shutdown applies.
     :ivar killed_after: the seconds after which HA kills the guest if it has not shut down; 0 if HA does not.
     :ivar warning_texts: problem and remedy by the ID of each finding about its shutdown that does not block.
@@ -168,6 +173,8 @@ class Stay:
     findings: tuple[str, ...] = ()
     remedy: str = ""
     outage: float = 0.0
+    downtime: float = 0.0
+    assumed: tuple[str, ...] = ()
     pending: tuple[str, ...] = ()
     killed_after: int = 0
     warning_texts: Mapping[str, str] = field(default_factory=dict)

@@ -5,7 +5,7 @@
 from __future__ import annotations
 
 import enum
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import TypeVar
 
@@ -36,6 +36,11 @@ class Pinned(enum.Enum):
         return self in (Pinned.STOP, Pinned.AUTO)
 
 
+def stops_late(pinned: Pinned, stay: Collection[str]) -> bool:
+    """Return whether the guests that stay on a node of an upgrade run on until its reboot."""
+    return pinned is Pinned.AUTO or (bool(stay) and pinned is not Pinned.STOP)
+
+
 @dataclass(frozen=True, slots=True)
 class Policy:
     """The user's settings for any plan that moves guests.
@@ -44,6 +49,7 @@ class Policy:
     :ivar stopped: whether guests that do not run move too; otherwise they stay.
     :ivar off: guests that stay while they do not run, because they were shut down for this work.
     :ivar exclude: guests that stay in any case.
+    :ivar stay: the selector of the guests that go down with their node, as it was typed. ``staying`` has their VMIDs.
     :ivar max_down: how many guests with a tag may be down at once, by tag.
     :ivar failing: guests that run but fail their proof, and so count as down.
     :ivar rules: the placement rules as they were written. ``judge.placement`` has them with their guests.
@@ -53,7 +59,7 @@ class Policy:
     :ivar absences: for each node that an upgrade has yet to restart, the seconds for which guests that stay are off.
     :ivar returning: whether an upgrade brings its guests home.
     :ivar plain_reboot: whether the nodes that are emptied get an ordinary reboot: for no major release, and without the
-        user's own hook. With ``pinned=auto``, they then shut down the guests that stay by themselves.
+        user's own hook. With :attr:`stops_late`, they then shut down the guests that stay by themselves.
     """
 
     judge: Options = field(default_factory=Options)
@@ -62,6 +68,8 @@ class Policy:
     stopped: bool = True
     off: frozenset[int] = frozenset()
     exclude: frozenset[int] = frozenset()
+    stay: tuple[str, ...] = ()
+    staying: frozenset[int] = frozenset()
     max_down: Mapping[str, int] = field(default_factory=dict)
     failing: frozenset[int] = frozenset()
     rules: tuple[WantedRule, ...] = ()
@@ -70,6 +78,10 @@ class Policy:
     absences: Mapping[str, float] = field(default_factory=dict)
     returning: bool = False
     plain_reboot: bool = False
+
+    @property
+    def stops_late(self) -> bool:
+        return stops_late(self.pinned, self.stay)
 
     def with_debts(self: _Policy, homes: Mapping[int, str], changes: Iterable[GuestChanges]) -> _Policy:
         """Return the policy for work that has taken guests from these homes, and changed these things about them."""

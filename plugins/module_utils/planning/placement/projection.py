@@ -9,6 +9,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Any
 
+from ...model.cluster.memory import Load
 from ...model.cluster.node_facts import NodeFacts
 from ...model.cluster.resources import Node
 from ...model.guests.guest_config import GuestConfig
@@ -16,7 +17,7 @@ from ...model.ha.manager import HaStatus
 from ...model.moves.discs import without_discs
 from ...model.moves.storage_map import with_storages
 from ...model.moves.volume_transfer import Route, volume_transfers
-from ...model.state import ClusterState, Load
+from ...model.state import ClusterState
 from ...model.storage.storages import StorageStatus
 from .plan import Move
 
@@ -100,18 +101,19 @@ def _config_after_move(state: ClusterState, config: GuestConfig, node: str, plan
 
 
 def _nodes_after_moves(state: ClusterState, moves: Mapping[int, str]) -> tuple[Node, ...]:
-    """Return the nodes with the memory that each moved guest uses counted on its new node."""
-    change: dict[str, int] = defaultdict(int)
-    for vmid, target in moves.items():
-        guest = state.guest(vmid)
-        if guest is not None and guest.running:
-            used = min(guest.mem, guest.maxmem)
-            change[guest.node] -= used
-            change[target] += used
-    return tuple(
-        replace(node, mem=max(0, node.mem + change[node.name])) if change.get(node.name) else node
-        for node in state.nodes
-    )
+    """Return the nodes with the memory and processor time that each moved guest uses counted on its new node."""
+    memory: dict[str, int] = defaultdict(int)
+    threads: dict[str, float] = defaultdict(float)
+    for guest in filter(None, map(state.guest, moves)):
+        for node, sign in ((guest.node, -1), (moves[guest.vmid], 1)):
+            memory[node] += sign * state.load_of(guest.vmid).used
+            threads[node] += sign * guest.busy_threads
+
+    def changed(node: Node) -> Node:
+        cpu = node.cpu + threads[node.name] / (node.maxcpu or 1)
+        return replace(node, mem=max(0, node.mem + memory[node.name]), cpu=max(0.0, cpu))
+
+    return tuple(changed(node) if node.name in memory else node for node in state.nodes)
 
 
 def _storage_after_moves(

@@ -3,7 +3,7 @@
 """Replays a plan step by step, and checks it with the snapshot alone.
 
 Nothing is taken from the planner's own books: sizes, rules and replicas are read from the cluster's state again. Guests
-take room on both nodes while they move. Memory is what running guests are promised: it never exceeds what a node has.
+take room on both nodes while they move. Memory is what the node and its guests use: it never exceeds what it has.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
+from ...checks.capacity import MEMORY
 from ...checks.receiving_pool import usable_bytes
 from ...common.grouped import group_by_key
 from ...common.quantity import format_size, join_with_and
@@ -24,7 +25,7 @@ from ...model.software.release import Version
 from ...model.state import ClusterState
 from ...model.storage.storage_types import ZFS
 from .affinity import Affinity
-from .capacity import NO_MEMORY, NO_STORAGE
+from .capacity import NO_STORAGE
 from .plan import Fate, How, Move, Proof, Room, Stay, Step, StepKind, rounds_of
 from .policy import Policy
 from .versions import OLDER_RELEASE, node_versions
@@ -110,7 +111,7 @@ def _initial_replay(state: ClusterState, policy: Policy, releases_only: bool) ->
             replay.data.setdefault(job.guest, set()).update((job.source, job.target))
     thresholds = policy.judge.thresholds
     for node in state.nodes:
-        replay.used[node.name, ""] = state.loads[node.name].memory
+        replay.used[node.name, ""] = state.memory_of(node).needed
         replay.limit[node.name, ""] = node.maxmem
     for item in state.storage_status:
         if item.active and item.total:
@@ -171,7 +172,7 @@ def _check_rules(replay: _Replay, guest: Guest, move: Move) -> None:
 
 def _room_taken(replay: _Replay, guest: Guest, move: Move, node: str) -> Counter[Place]:
     """Return what the guest takes on the source or on the target, in full; replicas are there already."""
-    found = Counter({(node, ""): guest.maxmem}) if guest.running else Counter[Place]()
+    found = Counter({(node, ""): guest.memory_in_use}) if guest.running else Counter[Place]()
     config = replay.configs.get(guest.vmid) or replay.state.config(guest.vmid)
     if config is None:
         return found
@@ -196,7 +197,7 @@ def _add_usage(replay: _Replay, place: Place, size: int, moment: float, move: Mo
         replay.touched[place] = (now, moment)
     limit = replay.limit[place]
     node, storage = place
-    if limit and now > limit and (NO_STORAGE if storage else NO_MEMORY) not in replay.policy.judge.accept:
+    if limit and now > limit and (NO_STORAGE if storage else MEMORY.id) not in replay.policy.judge.accept:
         what = f"storage {storage}" if storage else "memory"
         replay.add_violation(
             f"{move.label} would fill the {what} of {node}: {format_size(now)} of {format_size(limit)}."

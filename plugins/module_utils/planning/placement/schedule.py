@@ -11,7 +11,7 @@ from __future__ import annotations
 import math
 from collections import Counter, defaultdict, deque
 from collections.abc import Collection, Iterable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from ...model.cluster.thresholds import Thresholds
 from ...model.state import ClusterState
@@ -67,10 +67,10 @@ class Gate:
         self.affinity = affinity
         self.where = {guest.vmid: {guest.node} for guest in state.guests}
         self.ledger = Ledger.of(state, thresholds, accept)
-        self.ledger.relaxed = bool(self.ledger.accepted)
+        self.ledger.relaxed = True
         self.waits: dict[int, tuple[int, ...]] = {}
         """What each move must wait for, in case others take longer than planned."""
-        self.certain = Ledger.of(state, thresholds)
+        self.certain = replace(self.ledger.copy(), accepted=frozenset())
         """Room that is there from the start is given away first, then that of departures for which arrivals wait."""
         self.gone: dict[str, list[Job]] = defaultdict(list)
         self.awaited = Counter[str]()

@@ -63,7 +63,7 @@ def _shutdown_of_stayer(
     state: ClusterState, policy: Policy, guest: Guest, off: frozenset[int], by_maintenance: Collection[str]
 ) -> GuestShutdown:
     possible = is_reboot_possible(state, policy, guest, by_maintenance)
-    if possible and policy.pinned is Pinned.AUTO:
+    if possible and policy.stops_late:
         occasion = Occasion.REBOOT
     else:
         occasion = Occasion.UPGRADE if policy.absences else Occasion.DRAIN

@@ -13,7 +13,8 @@ from ...common.grouped import group_by_key
 from ...model.moves.move import Mode, MoveFacts
 from ...model.moves.storage_map import is_same_pool
 from .budgets import DisruptionBudget
-from .estimate import HA_OVERHEAD, Estimate, Rates, estimate_move
+from .downtime import power_times
+from .estimate import HA_OVERHEAD, Estimate, Rates, estimate_move, seen_shutdown_s
 from .placed import PlacedGuest
 from .plan import How, Move, ParallelLimits
 from .schedule import Gate, Job, schedule
@@ -51,7 +52,7 @@ def job_of(facts: MoveFacts, estimate: Estimate, rates: Rates) -> Job:
         source=facts.guest.node,
         target=facts.target.name,
         bytes=estimate.bytes,
-        lead=overhead + ha * _HA_LEAD,
+        lead=overhead + ha * _HA_LEAD + seen_shutdown_s(facts),
         tail=overhead + ha * (1 - _HA_LEAD),
         limit=estimate.rate,
         ha=facts.managed,
@@ -158,6 +159,8 @@ def schedule_moves(
         begins, ends = (round(moment, 3) for moment in slots[guest.vmid])
         storage_map = facts.changed_storages
         storage = facts.state.storage
+        outage = round(ends - begins, 3) if facts.mode is Mode.RESTART else 0.0
+        times = power_times(facts.state, guest) if outage else None
         return Move(
             id=ids[guest.vmid],
             step=step,
@@ -185,7 +188,9 @@ def schedule_moves(
             storage_map=storage_map,
             same_pool=bool(storage_map) and all(is_same_pool(storage(a), storage(b)) for a, b in storage_map.items()),
             why_restart=item.not_live[0].message if item.not_live else "",
-            outage=round(ends - begins, 3) if facts.mode is Mode.RESTART else 0.0,
+            outage=outage,
+            downtime=outage + times.beyond_move_s if times else 0.0,
+            assumed=times.assumed if times else (),
             alone=guest.vmid in alone,
             pending=pending_keys(item.judged.findings),
             killed_after=ha_limit_s(item.judged.findings),

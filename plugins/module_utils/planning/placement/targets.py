@@ -5,25 +5,26 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from itertools import chain, islice
 
+from ...checks.capacity import would_saturate
+from ...checks.finding import Finding
 from ...checks.lifelines import CONSENTS
+from ...checks.pinned import chosen_to_stay
 from ...model.cluster.condition import Condition
 from ...model.cluster.resources import Guest, Node
 from ...model.guests.placement import Placement
 from ...model.moves.move import Mode, MoveFacts
 from ...model.software.release import Version
 from ...model.state import ClusterState
-from ...model.verdicts.lifelines import is_lifeline
 from ...model.verdicts.protection import lost_by_move, moves_can_lose_backups
 from .affinity import Affinity, is_running
-from .budgets import budgets_of
 from .capacity import Ledger, ResourceNeed, resources_for_move
 from .causes import blame_closed_node
 from .choice import Rank, explain_choice
-from .estimate import Rates
 from .explain import ROOM, TargetRefusals
 from .grade import FLAWLESS, TargetGrade, missing_replicas, nodes_with_worse_copy
 from .moves import MoveBuilder, check_storages
@@ -32,7 +33,7 @@ from .placed import HeldGuest, PlacedGuest
 from .plan import How, Stay
 from .policy import Pinned, Policy
 from .versions import OLDER_RELEASE
-from .ways import Means, reason_to_stay
+from .ways import Means
 
 ENOUGH = 2
 """How many targets of the same worth have to pass before the one with the fewest warnings is taken."""
@@ -112,7 +113,8 @@ class TargetSearch:
         """Return whether a guest must move: it runs, or stopped guests move too, and nothing exempts it."""
         if guest.vmid in self.policy.exclude or self._is_moved_away(guest):
             return False
-        return is_running(guest) or (self.policy.stopped and guest.vmid not in self.policy.off)
+        may_rest = guest.vmid in self.policy.off or guest.vmid in self.policy.staying
+        return is_running(guest) or (self.policy.stopped and not may_rest)
 
     def _is_moved_away(self, guest: Guest) -> bool:
         """Return whether the guest looks like the source that a move to another cluster has kept."""
@@ -134,40 +136,33 @@ class TargetSearch:
             on.
         """
         while self.waiting and not (give_up and self.better_later):
-            self._place_unit(self.waiting.pop())
-        if not self.waiting and self.policy.pinned is Pinned.AUTO and self.policy.absences:
-            self._keep_those_better_off_here()
+            self.place_unit(self.waiting.pop())
         self.held = dict(sorted(self.held.items()))
 
-    def _keep_those_better_off_here(self) -> None:
-        """Take back the moves that keep a guest off for longer than the restart of its node, within ``max_down``."""
-        restarting = [item for item in self.placed.values() if item.judged.facts.mode is Mode.RESTART]
-        if not restarting:
-            return
-        rates = Rates.of(self.state, self.policy.judge.thresholds)
-        budgets = budgets_of(self.state.guests, self.policy.max_down, self.policy.failing)
-        by_maintenance = {item.guest.node for item in self.placed.values() if item.how is How.MAINTENANCE}
+    def hold(self, unit: tuple[Guest, ...], reason: Finding) -> None:
+        """Keep guests on their node for a reason that does not depend on a target."""
+        why = TargetRefusals(unit, reasons={unit[0].node: (reason,)})
+        self.held |= {guest.vmid: HeldGuest(guest, why) for guest in unit if guest.node in self.sources}
 
-        def urgency(item: PlacedGuest) -> tuple[bool, int]:
-            return not is_lifeline(self.state, item.guest), -sum(item.need.disks.values())
-
-        for item in sorted(filter(self._moves_alone, restarting), key=urgency):
-            reason = reason_to_stay(item, self.policy, rates, by_maintenance)
-            down = [item.guest.vmid, *(vmid for vmid, held in self.held.items() if is_running(held.guest))]
-            if reason is not None and not any(budget.excess(down) for budget in budgets):
-                self._undo_placement(item.guest.vmid)
-                why = TargetRefusals((item.guest,), reasons={item.target: (reason,)})
-                self.held[item.guest.vmid] = HeldGuest(item.guest, why)
+    @contextmanager
+    def attempt(self, is_better: Callable[[], bool]) -> Iterator[None]:
+        """Take back what is placed and held inside the block, unless the result is better."""
+        before = dict(self.placed), dict(self.held), dict(self.arriving), dict(self.freed), dict(self.means)
+        ledger = self.ledger.copy()
+        yield
+        if not is_better():
+            self.placed, self.held, self.arriving, self.freed, self.means = before
+            self.ledger = ledger
 
     def place_restricted(self) -> None:
         """Place only the first guests: those that replicas or rules keep from some nodes."""
         while self.waiting and self._urgency(self.waiting[-1])[:2] < (len(self.open_nodes), True):
-            self._place_unit(self.waiting.pop())
+            self.place_unit(self.waiting.pop())
 
     def why_guest_cannot_leave(self, vmid: int) -> TargetRefusals | None:
         """Return why a guest cannot leave, if it cannot. Only the guests up to its turn are placed."""
         while self.waiting and vmid not in self.held and vmid not in self.placed:
-            self._place_unit(self.waiting.pop())
+            self.place_unit(self.waiting.pop())
         return self.held[vmid].why if vmid in self.held else None
 
     def _units_to_place(self) -> list[tuple[Guest, ...]]:
@@ -194,10 +189,14 @@ class TargetSearch:
         guest, policy = self.state.guest(vmid), self.policy
         if guest is None or guest.node not in self.sources:
             return False
-        return vmid not in policy.exclude and vmid not in policy.off and not self._is_moved_away(guest)
+        is_exempt = vmid in policy.exclude or vmid in policy.off or vmid in policy.staying
+        return not is_exempt and not self._is_moved_away(guest)
 
-    def _place_unit(self, unit: tuple[Guest, ...]) -> None:
+    def place_unit(self, unit: tuple[Guest, ...]) -> None:
         """Place a group of guests, making room or splitting it if needed, or else record why it stays."""
+        if chosen := [guest for guest in unit if guest.vmid in self.policy.staying]:
+            self.hold(unit, chosen_to_stay(chosen[0], unit))
+            return
         hindrance = self._place_by_least_means(unit)
         if hindrance is None:
             return
@@ -207,7 +206,7 @@ class TargetSearch:
             for part in parts:
                 guests = tuple(guest for guest in unit if guest.vmid in part)
                 if any(map(self.has_to_leave, guests)):
-                    self._place_unit(guests)
+                    self.place_unit(guests)
             return
         hindrance.alone = len(self.state.nodes) == 1
         blame_closed_node(hindrance, self.movers, self.policy.to)
@@ -268,8 +267,12 @@ class TargetSearch:
             return None if self._make_room(unit) else hindrance
         if self._make_room(unit) or self._evict(unit):
             return None
+        accepted, done = self.ledger.accepted, False
         self.ledger.relaxed = True
-        done = self._place_on_best_node(unit) is None or self._make_room(unit) or self._evict(unit)
+        # What the user accepts is the last resort.
+        for waived in dict.fromkeys((frozenset[str](), accepted)):
+            self.ledger.accepted = waived
+            done = done or self._place_on_best_node(unit) is None or self._make_room(unit) or self._evict(unit)
         self.ledger.relaxed = False
         return None if done else hindrance
 
@@ -336,6 +339,8 @@ class TargetSearch:
         }
 
         home = self._home_of_restarting(unit[0])
+        # For a guest that restarts, it counts more that it need not move again.
+        busy = [guest for guest in running if guest.busy_threads and not self._restarts(guest)]
 
         def key(node: Node) -> Rank:
             name = node.name
@@ -346,8 +351,16 @@ class TargetSearch:
             load = self.ledger.load(name, need)
             avoided = name in self.worse or name in ways_out or (load > 1 and name in self.reserved)
             avoided |= home not in (None, name)
-            older, arriving = self.levels[name] < level, len(self.arriving.get(name, ()))
-            return Rank(older, grades.get(name, FLAWLESS), avoided, ha_priority=-priority, load=load, arriving=arriving)
+            arriving = self.arriving.get(name, ())
+            return Rank(
+                self.levels[name] < level,
+                grades.get(name, FLAWLESS),
+                bool(busy) and would_saturate(self.state, node, busy, arriving),
+                avoided,
+                -priority,
+                load,
+                len(arriving),
+            )
 
         return key
 
@@ -357,8 +370,10 @@ class TargetSearch:
         home = policy.judge.homes.get(guest.vmid)
         if policy.pinned is not Pinned.AUTO or not policy.returning or home in policy.absences:
             return None
-        restarts = (guest.type == "lxc" and guest.running) or self.means.get(guest.vmid) is Means.RESTART
-        return home if restarts else None
+        return home if self._restarts(guest) else None
+
+    def _restarts(self, guest: Guest) -> bool:
+        return (guest.type == "lxc" and guest.running) or self.means.get(guest.vmid) is Means.RESTART
 
     def _grades(self, unit: tuple[Guest, ...]) -> dict[str, TargetGrade]:
         """Return the grade of each open node; nothing if no node can have a drawback, as for most guests."""
@@ -408,7 +423,7 @@ class TargetSearch:
             return why
         best: list[tuple[int, list[PlacedGuest]]] = []
         last_resort: list[tuple[int, list[PlacedGuest]]] = []
-        worth: tuple[bool, TargetGrade, bool] | None = None
+        worth: tuple[bool, TargetGrade, bool, bool] | None = None
         for node in nodes:
             if node.name == avoid:
                 continue
@@ -485,8 +500,8 @@ class TargetSearch:
             if guest.node not in self.staying and guest.node not in self.sources:
                 why.note_unavailable_partner(node.name, guest)
                 return None
-        memory = sum(guest.maxmem for guest in moving if guest.running)
-        if not self.ledger.fits(node.name, ResourceNeed(memory)):
+        memory = ResourceNeed.memory_of(moving)
+        if not self.ledger.fits(node.name, memory):
             why.memory(node.name, memory, self.ledger)
             return None
         for guest in moving:
@@ -525,7 +540,7 @@ class TargetSearch:
             self.ledger.take(item.target, item.need)
             self.arriving[item.target] = self.arriving.get(item.target, frozenset()) | {item.guest.vmid}
 
-    def _undo_placement(self, vmid: int) -> PlacedGuest:
+    def undo_placement(self, vmid: int) -> PlacedGuest:
         """Remove and return a guest's placement, and free its room on the target."""
         item = self.placed.pop(vmid)
         self.ledger.give(item.target, item.need)
@@ -537,19 +552,19 @@ class TargetSearch:
         tried = 0
         for node in self.candidates(unit, self._how_to_move(unit), TargetRefusals(unit)):
             there = [
-                self.placed[vmid] for vmid in self.arriving.get(node.name, ()) if self._moves_alone(self.placed[vmid])
+                self.placed[vmid] for vmid in self.arriving.get(node.name, ()) if self.moves_alone(self.placed[vmid])
             ]
             for item in sorted(there, key=lambda item: (-item.need.memory, item.guest.vmid)):
                 if tried >= EJECTIONS:
                     return False
                 tried += 1
-                old = self._undo_placement(item.guest.vmid)
+                old = self.undo_placement(item.guest.vmid)
                 if self._try_target(unit, node, self._how_to_move(unit), TargetRefusals(unit)) is not None:
                     taken = self._place_on_best_node((item.guest,), avoid=node.name) is None
                     if taken and self._place_on_best_node(unit) is None:
                         return True
                     if taken:
-                        self._undo_placement(item.guest.vmid)
+                        self.undo_placement(item.guest.vmid)
                 self._commit_placement([old], old.others)
         return False
 
@@ -557,9 +572,9 @@ class TargetSearch:
         """Place the guests by moving one guest off a target, at one more move. Return whether that worked."""
         how, tried = self._how_to_move(unit), 0
         for node in self.candidates(unit, how, TargetRefusals(unit)):
-            need = sum(guest.maxmem for guest in unit if guest.running and guest.node != node.name)
-            lack = self.ledger.memory.get(node.name, 0) + need - self.ledger.limit(node.name)
-            for guest in sorted(self._evictable_guests(node.name, lack), key=lambda item: (item.maxmem, item.vmid)):
+            need = ResourceNeed.memory_of(guest for guest in unit if guest.node != node.name)
+            lack = self.ledger.memory_taken_by(need) - self.ledger.memory_left(node.name)
+            for guest in self._evictable_guests(node.name, lack):
                 if tried >= EJECTIONS:
                     return False
                 tried += 1
@@ -568,31 +583,39 @@ class TargetSearch:
                     continue
                 freed = self.freed.get(node.name, ())
                 self._commit_placement(gone, ())
-                self.ledger.give(node.name, ResourceNeed(guest.maxmem))
+                self.ledger.give(node.name, ResourceNeed.memory_of([guest]))
                 self.freed[node.name] = (*freed, guest.vmid)
                 found = self._try_target(unit, node, how, TargetRefusals(unit))
                 if found is not None:
                     self._commit_placement(found, ())
                     return True
                 self.freed[node.name] = freed
-                self.ledger.take(node.name, ResourceNeed(guest.maxmem))
-                self._undo_placement(guest.vmid)
+                self.ledger.take(node.name, ResourceNeed.memory_of([guest]))
+                self.undo_placement(guest.vmid)
         return False
 
-    def _evictable_guests(self, node: str, lack: int) -> Iterable[Guest]:
-        """Return the node's running guests without ties of which one alone frees ``lack`` bytes of memory."""
+    def _evictable_guests(self, node: str, lack: int) -> list[Guest]:
+        """Return the node's running guests without ties of which one alone frees ``lack`` bytes, the best first.
+
+        A container restarts for its move. It is not taken down to keep a headroom, or if ``max_down`` counts it.
+        """
         if lack <= 0:
-            return ()
-        return (
+            return []
+        found = [
             guest
             for guest in self.state.guests_on(node)
-            if guest.running
-            and guest.maxmem >= lack
+            if self.ledger.memory_taken_by(ResourceNeed.memory_of([guest])) >= lack
+            and (guest.type == "qemu" or (self.ledger.relaxed and not self._is_in_budget(guest)))
             and guest.vmid not in self.placed
+            and guest.vmid not in self.policy.staying
             and len(self.affinity.unit(guest.vmid)) == 1
             and not self.placement.of(guest.vmid)
             and guest.vmid not in self.placement.home
-        )
+        ]
+        return sorted(found, key=lambda guest: (guest.type != "qemu", guest.maxmem, guest.vmid))
+
+    def _is_in_budget(self, guest: Guest) -> bool:
+        return any(tag.lower() in self.policy.max_down for tag in guest.tags)
 
     def _find_other_target(self, guest: Guest, node: str) -> list[PlacedGuest] | None:
         """Return the best other node for a guest that is not on the node to be emptied."""
@@ -603,7 +626,7 @@ class TargetSearch:
                     return found
         return None
 
-    def _moves_alone(self, item: PlacedGuest) -> bool:
+    def moves_alone(self, item: PlacedGuest) -> bool:
         """Return whether the guest leaves a node being emptied without any partner."""
         unit = self._unit(item.guest.vmid)
         return item.along is None and item.guest.node in self.sources and len(unit) == 1

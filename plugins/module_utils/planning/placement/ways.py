@@ -5,14 +5,16 @@
 from __future__ import annotations
 
 import enum
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 
 from ...checks import cpu
 from ...checks.finding import Finding, block
 from ...checks.pinned import STAYING_IS_SHORTER
 from ...common.quantity import format_duration
+from ...model.cluster.resources import Guest
 from ...model.moves.move import Mode
 from ...model.verdicts.lifelines import is_lifeline
+from .downtime import power_times, slowest_shutdown_s
 from .estimate import Rates, estimate_move
 from .placed import PlacedGuest
 from .plan import How
@@ -34,14 +36,17 @@ class Means(enum.IntEnum):
     RESTART = 2
 
 
-def reason_to_stay(item: PlacedGuest, policy: Policy, rates: Rates, by_maintenance: Collection[str]) -> Finding | None:
+def reason_to_stay(
+    item: PlacedGuest, policy: Policy, rates: Rates, by_maintenance: Collection[str], beside: Sequence[Guest]
+) -> Finding | None:
     """Return why an upgrade keeps a guest on its node that could move with a restart; None if it moves.
 
     :param by_maintenance: the nodes from which maintenance mode moves guests.
+    :param beside: the guests that stay on its node in any case.
     """
     guest, facts = item.guest, item.judged.facts
-    staying_s = policy.absences.get(guest.node)
-    if facts.mode is not Mode.RESTART or item.how is not How.REQUEST or not staying_s:
+    absence_s = policy.absences.get(guest.node)
+    if facts.mode is not Mode.RESTART or item.how is not How.REQUEST or not absence_s:
         return None
     if is_lifeline(facts.state, guest):
         if not is_reboot_possible(facts.state, policy, guest, by_maintenance):
@@ -54,10 +59,15 @@ def reason_to_stay(item: PlacedGuest, policy: Policy, rates: Rates, by_maintenan
         return None
     moves_again = has_to_return or item.target in policy.absences
     restarts = 2 if moves_again and not _returns_live(item) else 1
-    moving_s = restarts * estimate_move(facts, rates).seconds
+    times = power_times(facts.state, guest)
+    moving_s = restarts * (estimate_move(facts, rates).seconds + times.beyond_move_s)
+    # The node reboots when its last guest is off, so a slow one keeps the others down too.
+    others_s = slowest_shutdown_s(facts.state, beside)
+    delay_s = max(0.0, times.shutdown_s - others_s)
+    staying_s = others_s + delay_s * (1 + len(beside)) + absence_s + times.boot_s
     if moving_s < staying_s * (1 if facts.restarts_vm else _MARGIN):
         return None
-    longer = f"moving it with a restart would keep it off for {format_duration(moving_s)}"
+    longer = f"moving it with a restart would keep it down for {format_duration(moving_s)}"
     if item.not_live:
         return block(STAYING_IS_SHORTER, f"{item.not_live[0].message}, and {longer}", item.not_live[0].remedy)
     return block(STAYING_IS_SHORTER, longer, "replicate it, or keep its volumes on shared storage")

@@ -22,10 +22,11 @@ from ..drain import findings_as_sentences, version_of
 from ..placement.affinity import Affinity
 from ..placement.bounds import seconds_at_least, unavoidable_extra_moves
 from ..placement.budgets import budget_problems
+from ..placement.capacity import NO_MEMORY
 from ..placement.choice import log_choices
 from ..placement.estimate import Rates
 from ..placement.moves import find_node, judge_cluster_scope
-from ..placement.plan import Bounds, How, Plan, SkippedNode, Stay, StepKind, fingerprint, rounds_of
+from ..placement.plan import Bounds, Fate, How, Plan, SkippedNode, Stay, StepKind, fingerprint, rounds_of
 from ..placement.policy import Pinned, Policy
 from ..placement.proof import verify_plan
 from ..placement.relaxing import (
@@ -49,8 +50,8 @@ TRIES = 12
 ENOUGH_WORK = 2400
 """The number of guests, summed over all orders of nodes, after which no further order is tried."""
 
-_SAME_OUTAGE_S = 10.0
-"""Seconds by which the outages of two plans may differ, and still count as the same."""
+_SAME_DOWNTIME_S = 10.0
+"""Seconds by which the downtimes of two plans may differ, and still count as the same."""
 
 
 def plan_upgrade(
@@ -222,22 +223,38 @@ def _reason_to_skip(state: ClusterState, node: Node, policy: UpgradePolicy, need
     return ""
 
 
-def _cost(simulation: UpgradeSimulation) -> tuple[int, bool, int, int, int, int, float]:
+def _cost(simulation: UpgradeSimulation) -> tuple[int, bool, int, int, int, int, int, int, float]:
     """Return what makes a plan worse, the worst first.
 
-    That is skipped nodes, refused shutdowns, with ``pinned=auto`` the outage, then rounds, moves, bytes and time.
+    That is skipped nodes, refused shutdowns, broken budgets, HA-managed guests that find no room, and with
+    ``pinned=auto`` the downtime. Then come rounds, moves, bytes and time.
     """
-    outage = sum(move.outage for move in simulation.moves) + sum(stay.outage for stay in simulation.stays)
+    state, stays = simulation.state, simulation.stays
+    downtime = sum(move.downtime for move in simulation.moves) + sum(stay.downtime for stay in stays)
+    crowded_out = (stay.guest for stay in stays if stay.fate is Fate.STOP and NO_MEMORY in stay.findings)
     rounds = max((step.round for step in simulation.steps), default=0)
     return (
         len(simulation.left),
         bool(simulation.policy.judge.blocking(simulation.findings)),
-        round(outage / _SAME_OUTAGE_S) if simulation.policy.pinned is Pinned.AUTO else 0,
+        len(_budget_problems(state, simulation)),
+        sum(map(state.managed, filter(None, map(state.guest, crowded_out)))),
+        round(downtime / _SAME_DOWNTIME_S) if simulation.policy.pinned is Pinned.AUTO else 0,
         rounds,
         len(simulation.moves),
         sum(move.bytes for move in simulation.moves),
         simulation.time,
     )
+
+
+def _budget_problems(state: ClusterState, simulation: UpgradeSimulation) -> list[str]:
+    """Return a sentence for each way in which a round breaks a disruption budget."""
+    problems: list[str] = []
+    for group in rounds_of(simulation.steps) if simulation.policy.max_down else ():
+        numbers = {step.number for step in group}
+        moves = [move for move in simulation.moves if move.step in numbers]
+        stays = [stay for stay in simulation.stays if stay.step in numbers]
+        problems += sorted(set(budget_problems(state.guests, simulation.policy, moves, stays)) - set(problems))
+    return problems
 
 
 def _build_plan(
@@ -256,12 +273,7 @@ def _build_plan(
     cluster_findings += check_servers_of_plan(state, simulation.steps, simulation.stays)
     cluster_findings += with_all_consents(simulation.findings)
     problems = findings_as_sentences(policy.judge.blocking(cluster_findings))
-    if policy.max_down:
-        for group in rounds_of(simulation.steps):
-            numbers = {step.number for step in group}
-            moves = [move for move in simulation.moves if move.step in numbers]
-            stays = [stay for stay in simulation.stays if stay.step in numbers]
-            problems += sorted(set(budget_problems(state.guests, policy, moves, stays)) - set(problems))
+    problems += _budget_problems(state, simulation)
     renewed = {step.renews for step in simulation.steps if step.moves}
     upgraded = policy.versions_after(node_versions(state, releases_only))
     proof = verify_plan(

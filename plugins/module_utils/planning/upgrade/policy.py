@@ -9,14 +9,14 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
 
 from ...model.software.release import Version, parse_version
-from ..placement.policy import Pinned, Policy
+from ..placement.policy import Policy
 from ..placement.versions import version_above_all
 
 AUTO = 0
 """The value of ``parallel_nodes`` with which the planner chooses the size of the rounds."""
 
 _AROUND_BOOT_S = 30.0
-"""Seconds that a guest is off besides the boot of its node: its shutdown, that of the node, and its start."""
+"""Seconds that a guest is off besides its shutdown and the boot of its node: the node's shutdown, and its own start."""
 
 
 class Homing(enum.Enum):
@@ -98,7 +98,7 @@ class UpgradePolicy(Policy):
         """
         needs = self.needs.get(node, NodeNeeds())
         restart = needs.boot_s + _AROUND_BOOT_S if needs.boot_s else max(_AROUND_BOOT_S, self.restart - self.install)
-        runs_on = self.pinned is Pinned.AUTO and not self.is_major(node, before)
+        runs_on = self.stops_late and not self.is_major(node, before)
         return restart if runs_on or not needs.upgrade else restart + self.install
 
     def is_major(self, node: str, before: Version) -> bool:

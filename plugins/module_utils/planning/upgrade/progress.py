@@ -121,6 +121,7 @@ class UpgradeChoices:
     last: tuple[str, ...] = ()
     max_down: dict[str, int] = field(default_factory=dict)
     relax_ha_rules: bool = False
+    stay: tuple[str, ...] = ()
 
 
 @dataclass(slots=True)
@@ -226,6 +227,7 @@ def from_record(data: Any) -> UpgradeProgress:
     wrong += [fault for node in nodes for fault in node.faults or () if not _FAULT.fullmatch(fault)]
     wrong += [text for node in nodes for text in (node.failure, node.outstanding) if not text.isprintable()]
     wrong += [f"{tag}={limit}" for tag, limit in choices.max_down.items() if limit < 0 or not tag.isprintable()]
+    wrong += [word for word in choices.stay if not word.isprintable()]
     wrong += _invalid_versions(progress.versions)
     for node in nodes:
         wrong += _invalid_versions(node.versions) + _invalid_versions(node.own_versions)

@@ -33,7 +33,7 @@ class RenewalTargetSearch(TargetSearch):
     def refused(self, step: int) -> list[Stay]:
         """Drop the moves that need maintenance mode or another guest's move, and return the VMs that stay."""
         stays = [
-            Stay.of(item.guest, step, stay_of(item, step, Pinned.SKIP).why)
+            Stay.of(item.guest, step, stay_of(item, step, self.policy).why)
             for item in self.held.values()
             if self.has_to_leave(item.guest)
         ]

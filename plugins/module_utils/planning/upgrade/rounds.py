@@ -79,7 +79,7 @@ class RoundRules:
         if ledger is None:
             return ""
         others = [node.name for node in self.state.nodes if node.takes_guests and node.name not in away]
-        free = sum(max(0, ledger.limit(name) - ledger.memory[name]) for name in others if to is None or name in to)
+        free = sum(max(0, ledger.memory_left(name)) for name in others if to is None or name in to)
         return NO_ROOM if sum(ledger.memory[name] for name in away) > free else ""
 
     def choose(

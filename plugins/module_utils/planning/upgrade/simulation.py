@@ -10,7 +10,7 @@ from dataclasses import dataclass, field, replace
 from functools import cache
 
 from ...checks.finding import Finding
-from ...checks.pinned import STAYING_IS_SHORTER
+from ...checks.pinned import STAY, STAYING_IS_SHORTER
 from ...common.grouped import group_by_key
 from ...common.propstring import natural_sort_key
 from ...common.quantity import and_more
@@ -24,6 +24,7 @@ from ..placement.affinity import Affinity, is_running
 from ..placement.bounds import cheapest_moves, seconds_at_least
 from ..placement.budgets import budgets_of
 from ..placement.capacity import resources_for_move
+from ..placement.downtime import with_downtimes
 from ..placement.estimate import Rates
 from ..placement.explain import TargetRefusals
 from ..placement.home import required_returns
@@ -36,6 +37,7 @@ from ..placement.relaxing import targets_to_separate
 from ..placement.repair import Repair
 from ..placement.schedule import Gate, Job
 from ..placement.shutdowns import judge_shutdowns
+from ..placement.stayers import choose_stayers
 from ..placement.steps import TimedMoves, schedule_moves
 from ..placement.targets import TargetSearch
 from .homing import returns_breaking_rules
@@ -177,14 +179,14 @@ class UpgradeSimulation:
 
     def _stays_of_held_guests(self, placing: TargetSearch) -> list[Stay]:
         """Return the plan's entries for the guests that have found no target."""
-        return [stay_of(item, 0, self.policy.pinned) for _vmid, item in sorted(placing.held.items())]
+        return [stay_of(item, 0, self.policy) for _vmid, item in sorted(placing.held.items())]
 
     def _nodes_that_do_not_fit(self, placing: TargetSearch, alone: Callable[[str], TargetSearch]) -> dict[str, str]:
         """Return the nodes that do not fit into the round, and why. No guest is shut down only to save time."""
         found: dict[str, str] = {}
         for node, stays in group_by_key((stay.node, stay) for stay in self._stays_of_held_guests(placing)).items():
             for stay in stays:
-                if STAYING_IS_SHORTER in stay.findings:
+                if stay.fate is Fate.STOP and not {STAY, STAYING_IS_SHORTER}.isdisjoint(stay.findings):
                     continue
                 if (hindrance := alone(node).why_guest_cannot_leave(stay.guest)) is None:
                     found.setdefault(node, NO_ROOM)
@@ -277,10 +279,11 @@ class UpgradeSimulation:
     def _simulate_round(self, placing: TargetSearch, limited_by: str) -> None:
         """Add the moves, upgrades and returns of one round, or skip its node if a guest cannot leave."""
         numbers = {node: number for number, node in enumerate(placing.sources, len(self.steps) + 1)}
-        held = [stay_of(item, numbers[item.guest.node], self.policy.pinned) for item in placing.held.values()]
-        absences = placing.policy.absences
-        held = [replace(stay, outage=absences[stay.node]) if stay.fate is Fate.STOP else stay for stay in held]
+        choose_stayers(placing)
+        held: list[Stay] = []
         for node, number in numbers.items():
+            of_node = [stay_of(item, number, self.policy) for item in placing.held.values() if item.guest.node == node]
+            held += with_downtimes(self.state, of_node, placing.policy.absences.get(node, 0.0))
             self.stays += placing.stays(number, node)
         leaving = {item.guest.vmid for item in placing.held.values() if placing.has_to_leave(item.guest)}
         holding = [item for item in held if item.fate is Fate.HOLDS and item.guest in leaving]

@@ -1,0 +1,79 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What a plan means as a whole: how full the nodes get and end, and the options that would make it better."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from ...module_utils.common.propstring import natural_item_key
+from ...module_utils.common.quantity import format_duration, format_short_list, singular_or_plural
+from .progress import size
+from .ways import guest_label
+
+Plan = Mapping[str, Any]
+
+_LISTED_NODES = 8
+_LOPSIDED = 25
+"""By how many points the gap between the fullest and the emptiest node may grow without a word."""
+_FEW_GUESTS = 5
+_WORTH_A_REBOOT_S = 900.0
+"""Seconds that a plan has to save before it suggests that guests go down."""
+
+
+def outlook_lines(plan: Plan) -> Iterator[tuple[str, str | None]]:
+    """Yield lines and their colours: the memory of the nodes, and suggestions."""
+    rooms = [room for room in plan["proof"]["rooms"] if not room["storage"] and room["limit"]]
+    if not rooms or plan["problems"]:
+        return
+    before = {room["node"]: _percent(room, "before") for room in reversed(rooms)}
+    after = {room["node"]: _percent(room, "after") for room in rooms}
+    fullest = max(rooms, key=lambda room: room["peak"] / room["limit"])
+    peak = _percent(fullest, "peak")
+    line = f"Peak memory: {peak} % on {fullest['node']}. At the end: {_list_shares(after)}."
+    yield line, "yellow" if peak > 100 else None
+    is_lopsided = _gap(after) > _gap(before) + _LOPSIDED
+    if is_lopsided and plan["kind"] == "upgrade" and plan["homing"] == "never" and plan["nodes"]:
+        yield "Guests remain where the upgrade leaves them. With homing=end, they return to their nodes.", "yellow"
+    if text := _suggest_stay(plan):
+        yield text, None
+
+
+def _percent(room: Mapping[str, Any], key: str) -> int:
+    share: float = room[key] / room["limit"]
+    return round(100 * share)
+
+
+def _gap(shares: Mapping[str, int]) -> int:
+    return max(shares.values()) - min(shares.values())
+
+
+def _list_shares(shares: Mapping[str, int]) -> str:
+    """Return ``pve1 72 %, pve2 70 %``; of many nodes, the emptiest and the fullest."""
+    if len(shares) <= _LISTED_NODES:
+        return ", ".join(f"{node} {share} %" for node, share in sorted(shares.items(), key=natural_item_key))
+    emptiest, *_others, fullest = sorted(shares, key=lambda node: shares[node])
+    return f"from {shares[emptiest]} % on {emptiest} to {shares[fullest]} % on {fullest}"
+
+
+def _suggest_stay(plan: Plan) -> str:
+    """Return the advice to use ``stay``, if the live migrations of a few VMs take most of the plan's time."""
+    live = [move for move in plan["moves"] if move["mode"] == "online" and move["how"] == "request"]
+    sent = Counter[int]()
+    for move in live:
+        sent[move["guest"]] += move["bytes"]
+    largest = sent.most_common(_FEW_GUESTS + 1)
+    # Among guests that are all alike, none is the cause.
+    rest = largest[-1][1] if len(largest) > _FEW_GUESTS else 0
+    heavy = {vmid: count for vmid, count in largest if count > max(2 * rest, plan["bytes"] / (4 * _FEW_GUESTS))}
+    saved_s = plan["moving_seconds"] * sum(heavy.values()) / max(1, plan["bytes"])
+    if saved_s < max(_WORTH_A_REBOOT_S, plan["seconds"] / 2):
+        return ""
+    labels = list({move["guest"]: guest_label(move) for move in live if move["guest"] in heavy}.values())
+    subject = singular_or_plural(labels, "it can go down with its node", "they can go down with their nodes")
+    return (
+        f"Migrating {format_short_list(labels, _FEW_GUESTS)} takes most of the time: {size(sum(heavy.values()))}, about"
+        f" {format_duration(saved_s)}. If {subject}, add stay={','.join(map(str, sorted(heavy)))}."
+    )
