@@ -21,7 +21,7 @@ from ...planning.placement.home import required_returns
 from ...planning.placement.plan import Fate, How, Plan
 from ...planning.placement.refusal import plan_refusal_message
 from ...planning.upgrade.batches import Batch, as_one_step
-from ...planning.upgrade.planner import plan_homing, plan_renewal, plan_repair, plan_return, plan_separation
+from ...planning.upgrade.planner import plan_homing, plan_renewal, plan_repair, plan_required_returns, plan_separation
 from ...planning.upgrade.policy import Homing, NodeNeeds, UpgradePolicy
 from ...planning.upgrade.progress import NodeStep, Reboot
 from ...work.report import Report, Row, label_of
@@ -152,13 +152,27 @@ def _plan_homing(run: UpgradeRun) -> list[Batch]:
     if not homes:
         return []
     state, policy = _read_state_when_idle(run, homes)
-    return [
-        Batch(
-            plan=plan_homing(state, homes, policy),
-            row=_homing_row_name(run, 1),
-            heading="Moving guests back to their nodes",
+    return _batches_of_return(
+        plan_homing(state, homes, policy), _homing_row_name(run, 1), "Moving guests back to their nodes"
+    )
+
+
+def _batches_of_return(plan: Plan, row: str, heading: str) -> list[Batch]:
+    """Return a batch for each step of a return. The last one has the guests that stay away."""
+    if len(plan.steps) < 2:
+        return [Batch(plan=plan, row=row, heading=heading)]
+    last_moves = {move.guest: move for move in plan.moves}
+    batches = []
+    for step in plan.steps:
+        is_detour = any(move is not last_moves[move.guest] for move in plan.moves_of(step))
+        batches.append(
+            Batch(
+                plan=as_one_step(plan, [step]),
+                row=row if step is plan.steps[-1] else f"{row} part {step.number}",
+                heading="Moving guests aside, so that others can return" if is_detour else heading,
+            )
         )
-    ]
+    return batches
 
 
 def plan_new_qemu(run: UpgradeRun) -> list[Batch]:
@@ -197,7 +211,7 @@ def plan_protection(run: UpgradeRun) -> list[Batch]:
     state, policy = _read_state_when_idle(run, homes)
     by_rule = homes.keys() & policy.judge.placement.home
     heading = "Moving guests back to their nodes" if by_rule else "Moving guests back to their backup jobs"
-    return [Batch(plan=plan_return(state, homes, policy), row=_homing_row_name(run, 2), heading=heading)]
+    return _batches_of_return(plan_required_returns(state, homes, policy), _homing_row_name(run, 2), heading)
 
 
 def _guests_that_must_return(run: UpgradeRun) -> dict[int, str]:
@@ -282,8 +296,9 @@ def _read_state_when_idle(run: UpgradeRun, homes: Mapping[int, str]) -> tuple[Cl
 
 def carry_out(run: UpgradeRun, batch: Batch) -> None:
     """Move the guests, and keep the record of those that are away."""
-    if batch.renews:
-        sources = {move.guest: move.source for move in batch.plan.moves}
+    # Guests leave their home for a new QEMU, or to let another one pass.
+    away = {guest.vmid for guest in run.lease.record.away}
+    if sources := {move.guest: move.source for move in batch.plan.moves if move.guest not in away}:
         leaving = debts_for_departures(run.lease.records, run.lease.record, sources, lambda _vmid: None)
         run.save(away=merge_recorded_guests(run.lease.record.away, leaving))
     _run_batch(run, batch)

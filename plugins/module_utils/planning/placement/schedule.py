@@ -2,21 +2,17 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Calculates when each move starts and ends, with limits and shared links.
 
-Moves that are copying share the link of their source and that of their target; a move starts as soon as the limits,
-what it waits for and the room on its target let it.
+Moves that are copying share the link of their source and that of their target; a move starts as soon as the limits
+and what it waits for let it.
 """
 
 from __future__ import annotations
 
 import math
-from collections import Counter, defaultdict, deque
-from collections.abc import Collection, Iterable, Sequence
-from dataclasses import dataclass, field
+from collections import Counter, deque
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
 
-from ...model.cluster.thresholds import Thresholds
-from ...model.state import ClusterState
-from .affinity import Affinity
-from .capacity import Ledger, ResourceNeed
 from .estimate import Rates
 from .plan import ParallelLimits
 
@@ -46,63 +42,12 @@ class Job:
     after: tuple[int, ...] = ()
     beside: int | None = None
     limit: float = math.inf
-    need: ResourceNeed = field(default_factory=ResourceNeed)
     budgets: tuple[tuple[str, int], ...] = ()
     exclusive: bool = False
 
     def alone(self, rate: float) -> float:
         """Return the seconds that the move takes when nothing else is sent."""
         return self.lead + self.tail + self.bytes / min(rate, self.limit)
-
-
-class Gate:
-    """Lets moves begin when their target has room, and nobody is there who must not be beside them.
-
-    A unit is a move with those that it takes along: room is taken for all of them at once.
-    """
-
-    def __init__(
-        self, state: ClusterState, affinity: Affinity, thresholds: Thresholds, accept: Collection[str] = ()
-    ) -> None:
-        self.affinity = affinity
-        self.where = {guest.vmid: {guest.node} for guest in state.guests}
-        self.ledger = Ledger.of(state, thresholds, accept)
-        self.ledger.relaxed = bool(self.ledger.accepted)
-        self.waits: dict[int, tuple[int, ...]] = {}
-        """What each move must wait for, in case others take longer than planned."""
-        self.certain = Ledger.of(state, thresholds)
-        """Room that is there from the start is given away first, then that of departures for which arrivals wait."""
-        self.gone: dict[str, list[Job]] = defaultdict(list)
-        self.awaited = Counter[str]()
-
-    def may_start(self, unit: Sequence[Job]) -> bool:
-        """Return whether the target has room for the moves, and no guest that must stay apart from them."""
-        target = unit[0].target
-        return self.ledger.fits(target, ResourceNeed.total(job.need for job in unit)) and all(
-            self.affinity.conflicting_guest(job.id, self.where, target) is None for job in unit
-        )
-
-    def began(self, unit: Sequence[Job]) -> None:
-        """Take room on the target for moves that start, and note which departures they depend on."""
-        target = unit[0].target
-        need = ResourceNeed.total(job.need for job in unit)
-        self.ledger.take(target, need)
-        gone = self.gone[target]
-        while not self.certain.fits(target, need) and self.awaited[target] < len(gone):
-            self.certain.give(target, gone[self.awaited[target]].need)
-            self.awaited[target] += 1
-        self.certain.take(target, need)
-        apart = frozenset[int]().union(*(self.affinity.apart.get(job.id, ()) for job in unit))
-        waits = [job.id for number, job in enumerate(gone) if number < self.awaited[target] or job.id in apart]
-        for job in unit:
-            self.where[job.id].add(target)
-            self.waits[job.id] = tuple(waits)
-
-    def ended(self, job: Job) -> None:
-        """Free the room on the source of a move that has ended."""
-        self.ledger.give(job.source, job.need)
-        self.where[job.id] = {job.target}
-        self.gone[job.source].append(job)
 
 
 @dataclass(slots=True)
@@ -118,22 +63,19 @@ class _Running:
     rate: float = 0.0
 
 
-def schedule(
-    jobs: Sequence[Job], rates: Rates, limits: ParallelLimits, start: float, gate: Gate | None = None
-) -> dict[int, tuple[float, float]]:
+def schedule(jobs: Sequence[Job], rates: Rates, limits: ParallelLimits, start: float) -> dict[int, tuple[float, float]]:
     """Return when each move begins and ends, in seconds. Those that never can begin are left out.
 
     :param jobs: the jobs, in the order in which they begin where nothing else decides.
     """
-    return _Schedule(rates, limits=limits, gate=gate, start=start).run(jobs)
+    return _Schedule(rates, limits=limits, start=start).run(jobs)
 
 
 class _Schedule:
     """An event-driven simulation of moves under the limits on parallel moves."""
 
-    def __init__(self, rates: Rates, limits: ParallelLimits, gate: Gate | None, start: float) -> None:
-        self.rates, self.limits, self.gate, self.now = rates, limits, gate, start
-        self.units: dict[int, list[Job]] = defaultdict(list)
+    def __init__(self, rates: Rates, limits: ParallelLimits, start: float) -> None:
+        self.rates, self.limits, self.now = rates, limits, start
         self.running: list[_Running] = []
         self.slots: dict[int, tuple[float, float]] = {}
         self.started: set[int] = set()
@@ -147,7 +89,6 @@ class _Schedule:
         """Simulate the jobs, and return the start and end time of each one that can start."""
         for rank, job in enumerate(jobs):
             self.queues.setdefault((job.source, job.target), deque()).append((rank, job))
-            self.units[job.id if job.beside is None else job.beside].append(job)
         self.waiting = len(jobs)
         self._start_ready_jobs(self.queues)
         while self.running:
@@ -205,9 +146,7 @@ class _Schedule:
         sharing = (item.job for item in self.running if item.job.source == job.source or item.job.target == job.target)
         if any(job.exclusive or other.exclusive for other in sharing):
             return False
-        if any(sum(budget in item.job.budgets for item in self.running) >= budget[1] for budget in job.budgets):
-            return False
-        return self.gate is None or self.gate.may_start(self.units[job.id])
+        return all(sum(budget in item.job.budgets for item in self.running) < budget[1] for budget in job.budgets)
 
     def _start(self, job: Job) -> None:
         """Count the job as running from now on."""
@@ -217,8 +156,6 @@ class _Schedule:
         self.into[job.target] += 1
         self.managed[job.source] += job.ha
         self.waiting -= 1
-        if self.gate is not None and job.beside is None:
-            self.gate.began(self.units[job.id])
 
     def _advance(self) -> set[str]:
         """Go to the next moment at which something changes. Return the nodes at which a move has ended."""
@@ -260,5 +197,3 @@ class _Schedule:
         self.out[job.source] -= 1
         self.into[job.target] -= 1
         self.managed[job.source] -= job.ha
-        if self.gate is not None:
-            self.gate.ended(job)

@@ -16,7 +16,7 @@ from .budgets import DisruptionBudget
 from .estimate import HA_OVERHEAD, Estimate, Rates, estimate_move
 from .placed import PlacedGuest
 from .plan import How, Move, ParallelLimits
-from .schedule import Gate, Job, schedule
+from .schedule import Job, schedule
 from .shutdowns import ha_limit_s, pending_keys
 
 _HA_LEAD = 2 / 3
@@ -33,13 +33,11 @@ class TimedMoves:
 
     :ivar end: the time at which the last move ends, in seconds since the plan began.
     :ivar blind_bytes: the bytes that the moves would send without replicas.
-    :ivar stuck: guests whose moves can never start.
     """
 
     moves: tuple[Move, ...]
     end: float
     blind_bytes: int
-    stuck: tuple[PlacedGuest, ...] = ()
 
 
 def job_of(facts: MoveFacts, estimate: Estimate, rates: Rates) -> Job:
@@ -115,7 +113,6 @@ def schedule_moves(
     step: int = 1,
     first: int = 1,
     start: float = 0.0,
-    gate: Gate | None = None,
     budgets: Sequence[DisruptionBudget] = (),
     *,
     least_downtime: bool = False,
@@ -134,17 +131,15 @@ def schedule_moves(
             job_of(item.judged.facts, estimates[item.guest.vmid], rates),
             after=tuple(other for other in item.after if other in estimates),
             beside=item.along if item.along in estimates else None,
-            need=item.need,
             budgets=_restart_limits(item, budgets),
             exclusive=item.guest.vmid in alone,
         )
         for item in ordered
     ]
-    slots = schedule(jobs, rates, limits, start, gate)
+    slots = schedule(jobs, rates, limits, start)
     began = [item for item in ordered if item.guest.vmid in slots]
     began.sort(key=lambda item: slots[item.guest.vmid][0])
     ids = {item.guest.vmid: number for number, item in enumerate(began, first)}
-    waits = gate.waits if gate is not None else {}
     explained: set[str] = set()
 
     def move(item: PlacedGuest) -> Move:
@@ -170,7 +165,7 @@ def schedule_moves(
             bytes=estimates[guest.vmid].bytes,
             seconds=round(ends - begins, 3),
             start=begins,
-            after=tuple(sorted(ids[vmid] for vmid in {*item.after, *waits.get(guest.vmid, ())} if vmid in ids)),
+            after=tuple(sorted(ids[vmid] for vmid in item.after if vmid in ids)),
             replica=item.replica,
             sync=item.replica and item.how is How.REQUEST,
             ha=facts.managed,
@@ -198,5 +193,4 @@ def schedule_moves(
         blind_bytes=sum(
             estimates[item.guest.vmid].bytes + _bytes_saved_by_replicas(item.judged.facts) for item in began
         ),
-        stuck=tuple(item for item in ordered if item.guest.vmid not in slots),
     )

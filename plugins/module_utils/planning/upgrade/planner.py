@@ -121,9 +121,16 @@ def plan_return(
 
 
 def plan_homing(state: ClusterState, homes: Mapping[int, str], policy: Policy) -> Plan:
-    """Plan the return of guests, except those that would break a placement rule at home."""
+    """Plan the return of guests, except those that would break a placement rule at home. It may take several steps."""
     simulation = _simulation_for_moves_only(state, UpgradePolicy.of(policy))
     simulation.go_home_within_rules(homes)
+    return _build_plan(state, simulation.policy, simulation, (), frozenset(), releases_only=True)
+
+
+def plan_required_returns(state: ClusterState, homes: Mapping[int, str], policy: Policy) -> Plan:
+    """Plan the return of guests that have to be at home when an upgrade ends. It may take several steps."""
+    simulation = _simulation_for_moves_only(state, UpgradePolicy.of(policy))
+    simulation.go_home_with_detours(homes)
     return _build_plan(state, simulation.policy, simulation, (), frozenset(), releases_only=True)
 
 

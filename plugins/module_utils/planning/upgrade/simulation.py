@@ -14,7 +14,6 @@ from ...checks.pinned import STAYING_IS_SHORTER
 from ...common.grouped import group_by_key
 from ...common.propstring import natural_sort_key
 from ...common.quantity import and_more
-from ...model.guests.placement import PlacementRule
 from ...model.moves.move import Mode
 from ...model.records.guest_changes import GuestChanges, merge_changes
 from ...model.software.release import Version
@@ -34,13 +33,15 @@ from ..placement.policy import Pinned
 from ..placement.projection import after_moves, after_upgrade
 from ..placement.relaxing import targets_to_separate
 from ..placement.repair import Repair
-from ..placement.schedule import Gate, Job
+from ..placement.schedule import Job
 from ..placement.shutdowns import judge_shutdowns
 from ..placement.steps import TimedMoves, schedule_moves
 from ..placement.targets import TargetSearch
+from .detours import DetourSearch
 from .homing import returns_breaking_rules
 from .policy import AUTO, Homing, UpgradePolicy
 from .renewal import RenewalTargetSearch, nodes_with_older_qemu, renewal_policy
+from .returns import ReturnOrder
 from .rounds import NO_ROOM, RoundRules
 
 RETRIES = 2
@@ -99,7 +100,7 @@ class UpgradeSimulation:
         if self.policy.homing is Homing.END or (self.policy.homing is Homing.EACH and (renewed or not order)):
             self.go_home_within_rules(self.homes)
         if needed := required_returns(self.state, self.policy.judge.placement, self.homes):
-            self.go_home(needed)
+            self.go_home_with_detours(needed)
         self._restore_placement()
 
     def renew(self) -> bool:
@@ -326,7 +327,6 @@ class UpgradeSimulation:
         self,
         placed: Iterable[PlacedGuest],
         number: int,
-        gate: Gate | None = None,
         steps: Mapping[int, int] | None = None,
     ) -> TimedMoves:
         """Add the moves of a step, and go on with the cluster as it is after them.
@@ -343,7 +343,6 @@ class UpgradeSimulation:
             number,
             len(self.moves) + 1,
             self.time,
-            gate,
             budgets,
             least_downtime=self.policy.pinned is Pinned.AUTO,
         )
@@ -438,64 +437,60 @@ class UpgradeSimulation:
         )
 
     def go_home_within_rules(self, wanted: Mapping[int, str]) -> None:
-        """Add a step that brings guests back, except those that would break a placement rule there."""
-        self.go_home(wanted, returns_breaking_rules(self.policy.judge.placement, self.state.guests, wanted))
+        """Add the steps that bring guests back, except those that would break a placement rule there."""
+        rules = returns_breaking_rules(self.policy.judge.placement, self.state.guests, wanted)
+        kept = {
+            vmid: f"on {wanted[vmid]}, it would break the placement rule '{rule.name}'" for vmid, rule in rules.items()
+        }
+        self.go_home_with_detours({vmid: home for vmid, home in wanted.items() if vmid not in kept}, kept)
 
-    def go_home(self, wanted: Mapping[int, str], kept: Mapping[int, PlacementRule] | None = None) -> None:
-        """Add a step that brings guests back, with a reason for each one that cannot return.
+    def go_home_with_detours(self, wanted: Mapping[int, str], kept: Mapping[int, str] | None = None) -> None:
+        """Add the steps that bring guests back. Where guests block each other, some wait on a third node.
+
+        A guest moves once in a step, so each detour takes two more.
+
+        :param kept: why other guests stay away, by VMID.
+        """
+        order = self._order_returns(wanted)
+        while order.refused:
+            homes = {vmid: wanted[vmid] for vmid in order.refused}
+            detour = DetourSearch(order.state, self.affinity, order.policy, levels=self.known, homes=homes).best()
+            if detour is None:
+                break
+            self._add_home_step(order.placed.values(), {})
+            self._add_home_step(detour.aside, {})
+            wanted = {**homes, **detour.homes}
+            order = self._order_returns(wanted)
+            if len(order.refused) >= len(homes):
+                break
+        self._add_home_step(order.placed.values(), {**(kept or {}), **order.refused})
+
+    def go_home(self, wanted: Mapping[int, str]) -> None:
+        """Add one step that brings guests back, with a reason for each one that cannot return.
 
         :param wanted: the node to which each guest returns, by VMID.
-        :param kept: guests that stay away, each for a rule.
+        """
+        order = self._order_returns(wanted)
+        self._add_home_step(order.placed.values(), order.refused)
+
+    def _order_returns(self, wanted: Mapping[int, str]) -> ReturnOrder:
+        """Return the order in which the guests that are not on their wanted nodes can go there."""
+        away = {}
+        for vmid, home in wanted.items():
+            guest = self.state.guest(vmid)
+            if guest is not None and guest.node != home and self.state.node(home):
+                away[vmid] = home
+        order = ReturnOrder(self.state, self.affinity, self._policy_with_debts(), levels=self.known)
+        order.place_all(away)
+        return order
+
+    def _add_home_step(self, placed: Collection[PlacedGuest], refused: Mapping[int, str]) -> None:
+        """Add a step that only moves guests, unless there is nothing to do or to report.
+
+        :param refused: why guests stay away, by VMID.
         """
         number = len(self.steps) + 1
-        away = {}
-        for vmid, name in sorted(wanted.items()):
-            current, home = self.state.guest(vmid), self.state.node(name)
-            if current and home and current.node != name:
-                away[vmid] = (current, home)
-        stays: list[Stay] = []
-        for vmid, rule in (kept or {}).items():
-            guest, node = away.pop(vmid)
-            stays.append(Stay.of(guest, number, f"on {node.name}, it would break the placement rule '{rule.name}'"))
-        arriving = group_by_key((node.name, vmid) for vmid, (_guest, node) in away.items())
-        leaving = group_by_key((guest.node, vmid) for vmid, (guest, _node) in away.items())
-        movers = MoveBuilder(self.state, self._policy_with_debts().judge)
-        online = [node.name for node in self.state.nodes if node.online]
-        placed: list[PlacedGuest] = []
-        for vmid, (guest, node) in away.items():
-            name, unit = node.name, self.affinity.unit(vmid)
-            others, gone = frozenset(arriving[name]) - {vmid}, frozenset(leaving.get(name, ()))
-            same_pool = self.policy.pinned is Pinned.AUTO
-            judged = movers.judge(movers.move(guest, node, arriving=others, leaving=gone, same_pool=same_pool))
-            not_live: tuple[Finding, ...] = ()
-            if judged.blocking and judged.facts.live and movers.options.changes_to_undo(vmid, name).restarted:
-                # A VM comes home in the way in which it has left.
-                not_live, judged = judged.blocking, movers.judge(replace(judged.facts, mode=Mode.RESTART))
-            if not set(unit).issubset(arriving[name]):
-                why = "guests that belong together were on different nodes before"
-            elif self.known[name] < self.known[guest.node]:
-                why = f"{name} runs an older release than {guest.node}; upgrade {name} first"
-            elif vmid in self.affinity.places and name not in self.affinity.stable_nodes(vmid, online):
-                why = f"an HA rule keeps it away from {name}"
-            elif judged.blocking:
-                why = judged.blocking[0].with_remedy
-            else:
-                along = unit[0] if unit[0] != vmid else None
-                how = How.ALONG if along else How.REQUEST
-                need = resources_for_move(judged.facts)
-                placed.append(PlacedGuest(judged, need, how=how, along=along, not_live=not_live))
-                continue
-            stays.append(Stay.of(guest, number, why))
-        able_to_return = {item.guest.vmid for item in placed}
-        with_all_partners: list[PlacedGuest] = []
-        for item in placed:
-            if able_to_return.issuperset(self.affinity.unit(item.guest.vmid)):
-                with_all_partners.append(item)
-            else:
-                stays.append(Stay.of(item.guest, number, "a guest that belongs with it cannot return"))
-        gate = Gate(self.state, self.affinity, self.policy.judge.thresholds, accept=self.policy.judge.accept)
-        found = self._add_moves(with_all_partners, number, gate)
-        stays += [Stay.of(item.guest, number, f"there is no room for it on {item.target}") for item in found.stuck]
-        self.stays += stays
-        if found.moves or stays:
-            self._add_step("", StepKind.HOME, 0.0, found)
+        for guest in filter(None, map(self.state.guest, sorted(refused))):
+            self.stays.append(Stay.of(guest, number, refused[guest.vmid]))
+        if placed or refused:
+            self._add_step("", StepKind.HOME, 0.0, self._add_moves(placed, number))
