@@ -102,6 +102,8 @@ options:
       - Record that M(pve.mobility.node_maintenance) turns on HA maintenance mode next, so that the role C(drain_node)
         ends it when the node is restored. This module does not change the mode.
       - The task then ends when the last VM runs on its target, without waiting for the HA manager to notice that.
+      - If an HA rule prefers the node for some guests, the task may end once the other HA migrations are requested.
+        Those guests are then listed in RV(maintenance), and M(pve.mobility.node_maintenance) follows their migrations.
     type: bool
     default: false
   drop_safeguards:
@@ -309,7 +311,7 @@ casualties:
   version_added: 1.3.0
   sample: [{vmid: 104, name: billing-db, node: pve3, status: stopped, restarted: false, command: qm start 104}]
 maintenance:
-  description: IDs of guests that leave when the node enters maintenance mode.
+  description: IDs of guests that leave when the node enters maintenance mode, or that HA is still migrating.
   returned: success
   type: list
   elements: int

@@ -142,6 +142,26 @@ class Benchmark:
         without_mode = self.drain(second, first, HA_WORKERS)
         return {"evacuate_node": without_mode, "with maintenance=true": with_mode}, theirs
 
+    def prefer_first_node(self, guests: int) -> None:
+        """Add an HA rule that prefers the first node for so many guests, which all are on."""
+        first = self.cluster.nodes[0]
+        resources = ",".join(f"vm:{vmid}" for vmid in self.vmids[:guests])
+        self.cluster.change(
+            "POST", "/cluster/ha/rules", rule=NAME, type="node-affinity", resources=resources, nodes=first
+        )
+        self.wait_for_guests(first, len(self.vmids))
+
+    def preferred_round(self) -> Round:
+        """Both empty the first node, and may use all others. HA would ignore a list of targets."""
+        first = self.cluster.nodes[0]
+        command = f"evacuate_node -e node={first} -e maintenance=true"
+        ours = self.measure(first, lambda: self.play(f"{command} -e parallel={HA_WORKERS}"))
+        self.play(f"{command} -e state=returned")
+        self.wait_for_guests(first, len(self.vmids))
+        theirs = self.measure(first, lambda: self.maintenance(first, "enable", 0))
+        self.maintenance(first, "disable", len(self.vmids))
+        return {"with a preferred node": ours}, theirs
+
 
 def compare(rival: str, rounds: int, one_round: Callable[[int], Round]) -> None:
     ratios = defaultdict(list)
@@ -155,6 +175,19 @@ def compare(rival: str, rounds: int, one_round: Callable[[int], Round]) -> None:
         print(f"Median ratio of {name} to {rival}: {statistics.median(values):.2f}", flush=True)
 
 
+def compare_with_ha(benchmark: Benchmark, options: argparse.Namespace) -> None:
+    stage = benchmark.stage
+    if not (stage.shared and stage.survives_a_node):
+        print("Skipped HA: it needs a shared storage with files, and three votes.")
+        return
+    stage.add_to_ha(*benchmark.vmids)
+    if options.only in (None, "ha"):
+        compare("maintenance mode", options.rounds, lambda _number: benchmark.ha_round())
+    if options.only in (None, "preferred"):
+        benchmark.prefer_first_node(options.preferring or max(1, options.guests // 2))
+        compare("maintenance mode", options.rounds, lambda _number: benchmark.preferred_round())
+
+
 def run(options: argparse.Namespace, folder: Path) -> None:
     with open_site(folder) as site:
         stage, user = Stage(site.cluster), User(site.cluster, site.inventory, folder, collections_to_test())
@@ -164,13 +197,10 @@ def run(options: argparse.Namespace, folder: Path) -> None:
         try:
             with user.account():
                 benchmark.create_guests()
-                if options.only != "ha":
+                if options.only in (None, "plain"):
                     compare("pvenode migrateall", options.rounds, lambda n: benchmark.plain_round(n, options.parallel))
-                if options.only != "plain" and stage.shared and stage.survives_a_node:
-                    stage.add_to_ha(*benchmark.vmids)
-                    compare("maintenance mode", options.rounds, lambda _number: benchmark.ha_round())
-                elif options.only != "plain":
-                    print("Skipped HA: it needs a shared storage with files, and three votes.")
+                if options.only != "plain":
+                    compare_with_ha(benchmark, options)
         finally:
             stage.clear()
 
@@ -180,7 +210,8 @@ def main() -> None:
     parser.add_argument("--guests", type=int, default=10, choices=range(1, len(IDS) + 1), metavar="N")
     parser.add_argument("--rounds", type=int, default=3, choices=range(1, 100), metavar="N")
     parser.add_argument("--parallel", type=int, default=2, help="moves at a time, without HA")
-    parser.add_argument("--only", choices=("plain", "ha"))
+    parser.add_argument("--only", choices=("plain", "ha", "preferred"))
+    parser.add_argument("--preferring", type=int, metavar="N", help="VMs whose HA rule prefers their node (half)")
     options = parser.parse_args()
     if not os.environ.get("ACCEPTANCE_INVENTORY"):
         sys.exit("The benchmark needs a genuine cluster: set INVENTORY.")

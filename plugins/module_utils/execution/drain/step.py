@@ -12,6 +12,7 @@ from ...checks.pinned import STAYING_IS_SHORTER
 from ...common.codec import serialize
 from ...common.ignoring import ignoring
 from ...common.propstring import natural_sort_key
+from ...common.quantity import format_count
 from ...planning.drain import plan_drain
 from ...planning.placement.plan import Fate, Move
 from ...planning.placement.progress import FAILED, MAINTENANCE
@@ -22,6 +23,7 @@ from ...work.report import Report, Row
 from ...work.steps import StepRunner
 from ..executor.arrivals import Arrivals
 from ..executor.ha_rules import disable_rules
+from ..executor.handover import Handover
 from ..executor.moves import PATIENCE, StepMoves
 from ..executor.other_runs import OtherRuns
 from ..executor.state import RunState
@@ -79,6 +81,9 @@ class DrainStep:
             maintenance_follows=request.maintenance and bool(state.nodes) and not work.borrowed,
             tried_qemu=request.tried_qemu,
         )
+        self.handover = Handover(state, view, request.move, trial=self.moves.trial)
+        if self.moves.maintenance_follows:
+            self.moves.queue.joins_maintenance = lambda: self.handover.is_expected
         self.moves.resume()
         self.resumed = state.journal.events[-1]["event"] == "resume"
         self.arrivals = Arrivals(view, state.nodes, 0.0 if self.resumed else self.started + CORDON_LAG_S)
@@ -102,6 +107,7 @@ class DrainStep:
                 self.arrivals.quiet_at = self.session.clock.monotonic() + LIST_LAG_S
             self._relax_rules()
             self.moves.poll()
+            self._hand_over_to_maintenance_mode()
             self._moved = self.moves.over and self.arrivals.settled() and not self._plan_remaining()
         if self._moved and self.state.failed_guests:
             # The node cannot be worked on, so no guest is shut down for that.
@@ -116,6 +122,16 @@ class DrainStep:
                 self.shutdowns.poll()
             is_done = not self.state.stopped or bool(self.state.not_stopped)
             self.over = self.shutdowns.over and (is_done or self.arrivals.settled())
+
+    def _hand_over_to_maintenance_mode(self) -> None:
+        """Leave the last HA migrations to the task that turns on maintenance mode, so that all run in one wave."""
+        entries = self.handover.due() if self.moves.maintenance_follows else []
+        if not entries or not self.arrivals.settled():
+            return
+        for entry in entries:
+            del self.moves.group.items[entry.move.id]
+            self.state.change(entry, stage=MAINTENANCE, handle=None)
+        self.moves.report.say(f"  HA is migrating {format_count(len(entries), 'guest')}; maintenance mode can start")
 
     def _eject_for_maintenance_mode(self) -> None:
         """Take the discs out of the VMs that maintenance mode is about to move."""

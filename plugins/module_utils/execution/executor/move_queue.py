@@ -12,7 +12,7 @@ Requests: 2 in half a minute while moves wait that the HA manager is to be asked
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -104,6 +104,7 @@ class MoveQueue:
 
     :ivar begins: the monotonic time at which the HA manager is expected to start each requested move, by move ID.
     :ivar read_at: the monotonic time at which the times of the HA rounds were last read.
+    :ivar joins_maintenance: whether maintenance mode starts beside the HA moves, so that all are queued at once.
     """
 
     session: Session
@@ -115,6 +116,7 @@ class MoveQueue:
     begins: dict[int, float] = field(default_factory=dict)
     read_at: float | None = None
     rates: Rates | None = None
+    joins_maintenance: Callable[[], bool] = bool
 
     def asked(self, entry: DrainMove, moving: MoveHandle, now: float) -> None:
         """Note when the HA manager is expected to start a move that was just requested."""
@@ -259,7 +261,8 @@ class MoveQueue:
         options = self.view.cached_state().options
         workers = options.max_workers if options is not None else HA_WORKERS
         moves = (MoveRoute(item.moving.source, item.moving.target, item.moving.ha) for item in going)
-        return MoveSlots(self.limits, max(1, workers), [*moves, *more], queue=QUEUE if self._live_moves_work else 1)
+        queue = QUEUE if self._live_moves_work or self.joins_maintenance() else 1
+        return MoveSlots(self.limits, max(1, workers), [*moves, *more], queue=queue)
 
     @property
     def _live_moves_work(self) -> bool:

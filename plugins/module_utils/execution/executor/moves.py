@@ -228,7 +228,8 @@ class StepMoves:
 
     def _watch_other_runs(self) -> None:
         """Raise an error if another run is moving guests off the same nodes, or has taken over."""
-        asked = frozenset(entry.move.guest for entry in self.state.entries.values() if entry.asked and entry.open)
+        unfinished = [entry for entry in self.state.entries.values() if entry.stage not in (DONE, FAILED)]
+        asked = frozenset(entry.move.guest for entry in unfinished if entry.asked)
         try:
             self.other_runs.look(self.state.own_tasks, next(iter(self.state.own_tasks), ""), asked, self.view.guests)
         except Conflict:

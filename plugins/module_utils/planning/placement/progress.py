@@ -122,7 +122,7 @@ def initial_guest_states(entries: Collection[DrainMove], expected_to_run: Iterab
         if not start.ran:
             starts[vmid] = replace(start, ran=True, arrived=False)
     for entry in entries:
-        if entry.open and (entry.asked or entry.stage == ALONG):
+        if entry.stage == ALONG or (entry.asked and (entry.open or entry.stage == MAINTENANCE)):
             # A guest may be off or paused for a moment while its move goes on.
             starts[entry.move.guest] = GuestStart(entry.guest, ran=False)
     return list(starts.values())

@@ -192,6 +192,8 @@ def _explain_left_guest(goal: DrainGoal, history: DrainHistory, look: ClosingLoo
     leaves_later = in_backup = False
     if guest.vmid in history.not_stopped:
         why, remedy = history.not_stopped[guest.vmid], "give it more time, or shut it down by hand"
+    elif entry is not None and entry.stage == MAINTENANCE and entry.asked:
+        why, remedy, leaves_later = f"HA is migrating it to {entry.target}", _LEAVES_LATER, True
     elif entry is not None and entry.stage == MAINTENANCE:
         why, remedy, leaves_later = "an HA rule prefers this node", _LEAVES_LATER, True
     elif entry is not None and entry.stage == FAILED:
