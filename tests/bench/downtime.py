@@ -11,7 +11,7 @@ import copy
 from dataclasses import dataclass, field
 from statistics import median
 
-from tests.bench.least_outage import Choices, downtimes, rebooting_each_node
+from tests.bench.least_outage import Choices, downtimes
 from tests.chaos.full import KINDS, MIB, draw, used_mib
 from tests.chaos.wire import connected, scratch
 from tests.conformance.client import Lab
@@ -72,7 +72,7 @@ def measure_cluster(kind, seed):
         if not runs[0].unfinished and all(lab.cluster.guest(v).node == g["node"] for v, g in cluster["guests"].items()):
             runs.append(run(lab, cluster, restart_only=True))
     choices = Choices(cluster)
-    row = {"best": choices.best(), "administrator": choices.administrator(), "reboots": rebooting_each_node(cluster)}
+    row = {"best": choices.best(), "administrator": choices.administrator(), "reboots": choices.reboots()}
     ours = ", ".join(f"{item.downtime:.0f} s ({item.peak:.0f} %, planned {item.planned_peak:.0f})" for item in runs)
     print(f"  {kind} {seed}: {ours}; " + ", ".join(f"{name} {value:.0f} s" for name, value in row.items()), flush=True)
     return row | {"kind": kind, "runs": runs}

@@ -103,7 +103,8 @@ class MoveGate:
         """Return the decision on a guest's move, with all other moves counted."""
         arriving = {moving.vmid: moving.target for moving in going}
         following = {entry.move.guest: entry.move.target for entry in self.state.entries.values() if entry.open}
-        around = self.view.around(arriving, following, others)
+        entry = self.state.of_guest(guest.vmid)
+        around = replace(self.view.around(arriving, following, others), planned=entry.move if entry else None)
         if self.exact:
             request = replace(self.request, guest=str(guest.vmid), targets=targets)
             decision = decide_move(self.view.session, request, around)

@@ -72,9 +72,17 @@ class ClusterView:
         """
         now = self.session.clock.monotonic()
         if self._seen is None or now - self._seen_at > FRESH:
-            self._seen, self._seen_at = read_resources(self.session), now
+            seen = read_resources(self.session)
+            self._seen, self._seen_at = replace(seen, guests=tuple(map(self._with_known_use, seen.guests))), now
             self._by_vmid = {guest.vmid: guest for guest in self._seen.guests}
         return self._seen
+
+    def _with_known_use(self, guest: Guest) -> Guest:
+        """Return a guest with the memory that it has used before, if its new node has yet to report that."""
+        earlier = self._by_vmid.get(guest.vmid)
+        if earlier is None or guest.mem or guest.memhost:
+            return guest
+        return replace(guest, mem=earlier.mem, memhost=earlier.memhost)
 
     def guests(self) -> tuple[Guest, ...]:
         return self.seen().guests

@@ -25,6 +25,7 @@ from ...api.errors import (
     NotImplementedByRelease,
 )
 from ...api.session import Session
+from ...checks.capacity import MEMORY
 from ...checks.condition import stranded_finding
 from ...checks.finding import Finding, Severity
 from ...checks.judge import RISKS, judge_move
@@ -43,6 +44,7 @@ from ...model.state import ClusterState
 from ...planning.placement.grade import TargetGrade, grade_by_findings, nodes_with_worse_copy
 from ...planning.placement.moves import check_storages, find_mode, judge_cluster_scope
 from ...planning.placement.options import Options
+from ...planning.placement.plan import Move
 from ..locate import find_guest, find_node, read_resources
 from ..selector import Selector
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
@@ -102,6 +104,7 @@ class MoveContext:
     :ivar arriving: the target of each guest that the caller is moving now, by VMID.
     :ivar following: the target of each guest that the caller will move later, by VMID.
     :ivar others: the moves in progress that the caller has not started itself.
+    :ivar planned: the move as the caller's plan has it.
     """
 
     state: ClusterState | None
@@ -110,6 +113,7 @@ class MoveContext:
     judge: Options = field(default_factory=Options)
     following: Mapping[int, str] = field(default_factory=dict)
     others: MovesInFlight = field(default_factory=MovesInFlight)
+    planned: Move | None = None
 
 
 def decide_move(session: Session, request: MoveRequest, around: MoveContext | None = None) -> MoveDecision:
@@ -316,6 +320,10 @@ def _choose_target(session: Session, request: MoveRequest, around: MoveContext, 
         if around.state is None and request.preflight != "skip":
             findings += judge_cluster_scope(state, around.judge, {guest.node, name}, [guest])
         judged.append((facts, findings))
+        if _is_as_planned(request, around.planned, facts, findings):
+            # On another target, the guest might take the room that the plan has for others.
+            judged = judged[-1:]
+            break
         if _rank_target(request, facts, findings) == _BEST:
             break
     facts, findings = min(judged, key=lambda item: _rank_target(request, *item))
@@ -361,6 +369,18 @@ def _explain_choice(request: MoveRequest, judged: Sequence[tuple[MoveFacts, Sequ
 
 def _guests_going_to(node: str, targets: Mapping[int, str]) -> frozenset[int]:
     return frozenset(vmid for vmid, target in targets.items() if target == node)
+
+
+def _is_as_planned(request: MoveRequest, planned: Move | None, facts: MoveFacts, findings: Sequence[Finding]) -> bool:
+    """Return whether a move has no drawback that its plan has not weighed.
+
+    Which guest gets the warning about assigned memory depends on the order of the arrivals.
+    """
+    if planned is None or planned.target != facts.target.name:
+        return False
+    weighed = {*planned.warnings, MEMORY.id}
+    new = [found for found in findings if found.severity is Severity.BLOCK or found.id not in weighed]
+    return _rank_target(request, facts, new) == _BEST
 
 
 def _rank_target(request: MoveRequest, facts: MoveFacts, findings: Sequence[Finding]) -> tuple[bool, bool, TargetGrade]:

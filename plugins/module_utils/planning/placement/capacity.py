@@ -105,12 +105,13 @@ class Ledger:
     unused: dict[str, int] = field(default_factory=dict)
 
     @classmethod
-    def of(cls, state: ClusterState, thresholds: Thresholds, accept: Collection[str] = ()) -> Ledger:
+    def of(cls, state: ClusterState, thresholds: Thresholds, accept: Collection[str] = (), spare: float = 0) -> Ledger:
+        """:param spare: the percentage of each node's memory that stays free even while the ledger is relaxed."""
         loads = state.loads
         nodes = {node.name: state.memory_of(node) for node in state.nodes}
         return cls(
-            {name: _memory_for_guests(memory, 0) for name, memory in nodes.items()},
-            {name: _memory_for_guests(memory, thresholds.memory_headroom) for name, memory in nodes.items()},
+            {name: _memory_for_guests(memory, spare, 0) for name, memory in nodes.items()},
+            {name: _memory_for_guests(memory, spare, thresholds.memory_headroom) for name, memory in nodes.items()},
             {name: load.memory for name, load in loads.items()},
             free={
                 (item.storage, item.node): usable_bytes(item.total, item.avail, thresholds.storage_headroom)
@@ -182,9 +183,9 @@ class Ledger:
         return (self.memory.get(node, 0) + need.memory) / (self.limits.get(node) or 1)
 
 
-def _memory_for_guests(memory: NodeMemory, headroom: float) -> int:
-    """Return the bytes that a node has beside its own need and a headroom in percent; 0 if its size is unknown."""
+def _memory_for_guests(memory: NodeMemory, spare: float, headroom: float) -> int:
+    """Return the bytes that a node has for guests, by percentages that stay free; 0 if its size is unknown."""
     if not memory.total:
         return 0
     without_headroom = int(memory.total * (1 - headroom / 100))
-    return max(1, min(without_headroom, memory.total - memory.own))
+    return max(1, min(without_headroom, int(memory.total * (1 - spare / 100)) - memory.own))

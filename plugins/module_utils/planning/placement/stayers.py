@@ -4,41 +4,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
-from typing import NamedTuple
+from collections.abc import Sequence
 
 from ...model.cluster.resources import Guest
-from ...model.moves.move import Mode
+from ...model.moves.move import Mode, MoveFacts
 from ...model.verdicts.lifelines import is_lifeline
 from .affinity import is_running
 from .budgets import DisruptionBudget, budgets_of
-from .capacity import ResourceNeed
-from .downtime import power_times
+from .downtime import power_times, slowest_shutdown_s
 from .estimate import Rates
 from .placed import PlacedGuest
 from .plan import How
 from .policy import Pinned
+from .shortage import Claim, Loss, Shares, loss_of, share_memory
 from .targets import TargetSearch
-from .ways import reason_to_stay
+from .ways import reason_to_stay, restart_downtime_s
 
 _DRAINED_S = 600.0
 """Seconds for which a drained node is taken to be away, to compare the downtimes of guests."""
-_EXCHANGES = 24
-"""How often the guests of a target are chosen again, before the best choice so far is kept."""
 
 Unit = tuple[Guest, ...]
-
-
-class Loss(NamedTuple):
-    """What it costs that guests are shut down. Less is better, and an earlier field outweighs all later ones.
-
-    :ivar over_budget: the number of guests that are down beyond what ``max_down`` allows.
-    :ivar managed: the number of HA-managed guests that are down.
-    """
-
-    over_budget: int
-    managed: int
-    seconds: float
 
 
 def choose_stayers(search: TargetSearch) -> None:
@@ -81,73 +66,75 @@ def _keep_those_better_off_here(search: TargetSearch, budgets: Sequence[Disrupti
 
 
 def _give_room_to_those_that_matter(search: TargetSearch, budgets: Sequence[DisruptionBudget]) -> bool:
-    """Choose again who gets the memory of each target that has turned a guest away. Return whether that has helped."""
-    first = best = _loss(search, budgets)
-
-    def is_better() -> bool:
-        return _loss(search, budgets) < best
-
-    protected = frozenset(vmid for budget in budgets for vmid in budget.members)
-    # A budget that allows one guest to be down does not make all its members precious.
-    favourites = (protected, frozenset[int]()) if protected else (protected,)
-    exchanges = 0
-    for favoured in favourites:
-        for node in search.open_nodes:
-            leaving, entering = _exchange_on(search, node.name, favoured)
-            if not entering or exchanges == _EXCHANGES:
-                continue
-            exchanges += 1
-            with search.attempt(is_better):
-                _exchange(search, leaving, entering)
-            best = _loss(search, budgets)
-    return best < first
-
-
-def _exchange_on(search: TargetSearch, node: str, favoured: frozenset[int]) -> tuple[list[Unit], list[Unit]]:
-    """Return the guests that had better give up their place on a node, and those that would get it."""
-    held = (item for item in search.held.values() if is_running(item.guest) and item.why.lacks_only_room(node))
-    outside = list(dict.fromkeys(item.why.unit for item in held))
-    if not outside:
-        return [], []
-    placed = (search.placed[vmid] for vmid in sorted(search.arriving.get(node, ())))
-    inside: list[Unit] = [(item.guest,) for item in placed if item.guest.running and search.moves_alone(item)]
+    """Share the memory of the targets again if a guest has found no room. Return whether that has helped."""
+    if not any(item.why.room and is_running(item.guest) for item in search.held.values()):
+        return False
+    claims = _claims(search)
+    before = _loss(search, claims, budgets)
+    movable = [search.placed[claim.vmids[0]] for claim in claims if claim.vmids[0] in search.placed]
     ledger = search.ledger.copy()
     ledger.relaxed = True
-    for unit in inside:
-        ledger.give(node, ResourceNeed.memory_of(unit))
-
-    def claim(unit: Unit) -> tuple[bool, bool, float]:
-        seconds_per_byte = _downtime_s(search, unit) / max(1, sum(guest.memory_in_use for guest in unit))
-        is_favoured = any(guest.vmid in favoured for guest in unit)
-        return is_favoured, any(map(search.state.managed, unit)), seconds_per_byte
-
-    chosen = set()
-    for unit in sorted([*inside, *outside], key=claim, reverse=True):
-        need = ResourceNeed.memory_of(unit)
-        if ledger.fits(node, need):
-            ledger.take(node, need)
-            chosen.add(unit)
-    return [unit for unit in inside if unit not in chosen], [unit for unit in outside if unit in chosen]
+    for item in movable:
+        ledger.give(item.target, item.need)
+    room = {node.name: max(0, ledger.memory_left(node.name)) for node in search.open_nodes}
+    shares = share_memory(claims, room, budgets)
+    if loss_of(claims, shares, budgets) >= before:
+        return False
+    # The checks may refuse what the numbers allow.
+    with search.attempt(lambda: _loss(search, _claims(search), budgets) < before):
+        for item in movable:
+            search.undo_placement(item.guest.vmid)
+        _place_as_shared(search, [claim for claim in claims if claim.targets], shares)
+    return _loss(search, _claims(search), budgets) < before
 
 
-def _exchange(search: TargetSearch, leaving: Sequence[Unit], entering: Sequence[Unit]) -> None:
-    """Take the places of some guests away, and place others before them."""
-    for (guest,) in leaving:
-        search.undo_placement(guest.vmid)
-    for unit in (*entering, *leaving):
+def _place_as_shared(search: TargetSearch, claims: Sequence[Claim], shares: Shares) -> None:
+    """Place the guests that have got a share. The others look for a target afterwards, or for why there is none."""
+    rest = []
+    for claim in claims:
+        unit = tuple(filter(None, map(search.state.guest, claim.vmids)))
         for guest in unit:
             search.held.pop(guest.vmid, None)
+        if claim not in shares or not search.place_on(unit, shares[claim]):
+            rest.append(unit)
+    for unit in rest:
         search.place_unit(unit)
 
 
-def _loss(search: TargetSearch, budgets: Sequence[DisruptionBudget]) -> Loss:
-    down = _going_down(search)
-    vmids = {guest.vmid for guest in down}
-    over_budget = sum(max(0, len(budget.members.keys() & vmids | budget.down) - budget.limit) for budget in budgets)
-    return Loss(over_budget, sum(map(search.state.managed, down)), _downtime_s(search, down))
+def _loss(search: TargetSearch, claims: Sequence[Claim], budgets: Sequence[DisruptionBudget]) -> Loss:
+    return loss_of(claims, {claim for claim in claims if claim.vmids[0] in search.placed}, budgets)
 
 
-def _downtime_s(search: TargetSearch, guests: Iterable[Guest]) -> float:
-    """Return the seconds for which these guests are down in all, if they stay."""
-    absences = search.policy.absences
-    return sum(absences.get(guest.node, _DRAINED_S) + power_times(search.state, guest).total_s for guest in guests)
+def _claims(search: TargetSearch) -> list[Claim]:
+    """Return a claim for the running guests that stay, and for each whose target could still change."""
+    rates = Rates.of(search.state, search.policy.judge.thresholds)
+    found = []
+    for unit, why in {item.why.unit: item.why for item in search.held.values() if is_running(item.guest)}.items():
+        nodes = [node for node in search.open_nodes if why.lacks_only_room(node.name)]
+        restarting = [search.facts_for(guest, nodes[0]) for guest in unit if nodes and guest.type == "lxc"]
+        found.append(_claim(search, unit, [node.name for node in nodes], restarting, rates))
+    for item in search.placed.values():
+        if item.guest.running and item.how is How.REQUEST and search.moves_alone(item):
+            # A guest that restarts has got the target that spares it further restarts.
+            restarting = [item.judged.facts] if item.judged.facts.mode is Mode.RESTART else []
+            others = [] if restarting else search.targets_as_good(item)
+            found.append(_claim(search, (item.guest,), [item.target, *others], restarting, rates))
+    return found
+
+
+def _claim(
+    search: TargetSearch, unit: Unit, targets: Sequence[str], restarting: Sequence[MoveFacts], rates: Rates
+) -> Claim:
+    """:param restarting: the moves of those of the guests that would restart, there and back."""
+    state, node = search.state, unit[0].node
+    absence_s = search.policy.absences.get(node, _DRAINED_S)
+    return Claim(
+        vmids=tuple(guest.vmid for guest in unit),
+        node=node,
+        size=max(1, sum(guest.memory_in_use for guest in unit if guest.running)),
+        targets=tuple(dict.fromkeys(targets)),
+        managed=sum(map(state.managed, unit)),
+        moving_s=2 * sum(restart_downtime_s(facts, rates) for facts in restarting),
+        staying_s=sum(absence_s + power_times(state, guest).boot_s for guest in unit),
+        shutdown_s=slowest_shutdown_s(state, unit),
+    )

@@ -38,6 +38,8 @@ from .ways import Means
 ENOUGH = 2
 """How many targets of the same worth have to pass before the one with the fewest warnings is taken."""
 EXCLUDED = "it is excluded"
+SPARE = 1.0
+"""The percentage of a target's memory that no plan fills. Guests use a little more or less when their turn comes."""
 EJECTIONS = 24
 """How many guests are tried to make room for a guest that finds none, before that guest is given up."""
 
@@ -83,7 +85,7 @@ class TargetSearch:
         if self.policy.pinned.shuts_down:
             # Guests that a misspelt storage keeps on the node would be shut down.
             check_storages(self.state, self.policy.judge.storage_map.values())
-        self.ledger = Ledger.of(self.state, self.policy.judge.thresholds, self.policy.judge.accept)
+        self.ledger = Ledger.of(self.state, self.policy.judge.thresholds, self.policy.judge.accept, SPARE)
         self.movers = MoveBuilder(self.state, self.policy.judge)
         self.backups_depend_on_node = moves_can_lose_backups(self.state)
         self.staying = frozenset(
@@ -261,23 +263,47 @@ class TargetSearch:
         ]
 
     def _place_by_making_room(self, unit: tuple[Guest, ...], hindrance: TargetRefusals) -> TargetRefusals | None:
-        """Place the guests by moving others away or using the headroom; return ``hindrance`` on failure."""
+        """Place the guests by moving others away or using the headroom. Return None, or what is in the way."""
         if self.beside:
             # Emptying fewer nodes at a time is better than moving guests off a target or using the headroom.
             return None if self._make_room(unit) else hindrance
         if self._make_room(unit) or self._evict(unit):
             return None
-        accepted, done = self.ledger.accepted, False
+        accepted = self.ledger.accepted
+        refusals: TargetRefusals | None = hindrance
         self.ledger.relaxed = True
         # What the user accepts is the last resort.
         for waived in dict.fromkeys((frozenset[str](), accepted)):
             self.ledger.accepted = waived
-            done = done or self._place_on_best_node(unit) is None or self._make_room(unit) or self._evict(unit)
+            if refusals is not None:
+                refusals = self._place_on_best_node(unit)
+            if refusals is not None and (self._make_room(unit) or self._evict(unit)):
+                refusals = None
         self.ledger.relaxed = False
-        return None if done else hindrance
+        return refusals
 
-    def _urgency(self, unit: tuple[Guest, ...]) -> tuple[int, int, int, int]:
-        """Return the sort key of a group: fewest possible nodes first, then most memory."""
+    def place_on(self, unit: tuple[Guest, ...], node: str) -> bool:
+        """Place the guests on this node, if need be in its headroom. Return whether that has worked."""
+        how, found = self._how_to_move(unit), None
+        self.ledger.relaxed = True
+        for target in self._allowed(unit, how, TargetRefusals(unit)):
+            for means in self._allowed_means(unit) if target.name == node else ():
+                self.means |= {guest.vmid: means for guest in unit}
+                if found := self._try_target(unit, target, how, TargetRefusals(unit)):
+                    self._commit_placement(found, (), "memory is short, and the guests that matter fit that way")
+                    break
+        self.ledger.relaxed = False
+        return bool(found)
+
+    def targets_as_good(self, item: PlacedGuest) -> list[str]:
+        """Return the nodes that rules allow a placed guest, and that cost it no replica, backup or placement rule."""
+        unit = (item.guest,)
+        grades = self._grades(unit)
+        allowed = (node.name for node in self._allowed(unit, item.how, TargetRefusals(unit)))
+        return [name for name in allowed if grades.get(name, FLAWLESS) <= grades.get(item.target, FLAWLESS)]
+
+    def _urgency(self, unit: tuple[Guest, ...]) -> tuple[int, int, bool, int, int]:
+        """Return the sort key of a group: fewest possible nodes first, then who spares a restart, then most memory."""
         memory = sum(guest.maxmem for guest in unit if guest.running)
         choices = len(self.open_nodes)
         for guest in unit:
@@ -287,7 +313,8 @@ class TargetSearch:
             choices = min(choices, len(self.affinity.stable_nodes(guest.vmid, self.staying)))
             choices = min([choices, *(len(rule.nodes) for rule in self.placement.of(guest.vmid) if rule.nodes)])
         has_no_rules = not any(guest.vmid in self.affinity.apart or self.placement.of(guest.vmid) for guest in unit)
-        return (choices, has_no_rules, -memory, unit[0].vmid)
+        goes_home = self._home_of_restarting(unit[0]) is not None
+        return (choices, has_no_rules, not goes_home, -memory, unit[0].vmid)
 
     def _how_to_move(self, unit: tuple[Guest, ...]) -> How:
         """Choose maintenance mode if HA would bring the guest back from every other node."""

@@ -12,7 +12,7 @@ from ...checks.finding import Finding, block
 from ...checks.pinned import STAYING_IS_SHORTER
 from ...common.quantity import format_duration
 from ...model.cluster.resources import Guest
-from ...model.moves.move import Mode
+from ...model.moves.move import Mode, MoveFacts
 from ...model.verdicts.lifelines import is_lifeline
 from .downtime import power_times, slowest_shutdown_s
 from .estimate import Rates, estimate_move
@@ -58,9 +58,8 @@ def reason_to_stay(
     if has_to_return and item.target == home:
         return None
     moves_again = has_to_return or item.target in policy.absences
-    restarts = 2 if moves_again and not _returns_live(item) else 1
+    moving_s = (2 if moves_again and not _returns_live(item) else 1) * restart_downtime_s(facts, rates)
     times = power_times(facts.state, guest)
-    moving_s = restarts * (estimate_move(facts, rates).seconds + times.beyond_move_s)
     # The node reboots when its last guest is off, so a slow one keeps the others down too.
     others_s = slowest_shutdown_s(facts.state, beside)
     delay_s = max(0.0, times.shutdown_s - others_s)
@@ -71,6 +70,11 @@ def reason_to_stay(
     if item.not_live:
         return block(STAYING_IS_SHORTER, f"{item.not_live[0].message}, and {longer}", item.not_live[0].remedy)
     return block(STAYING_IS_SHORTER, longer, "replicate it, or keep its volumes on shared storage")
+
+
+def restart_downtime_s(facts: MoveFacts, rates: Rates) -> float:
+    """Return the seconds for which one restart migration keeps its guest down."""
+    return estimate_move(facts, rates).seconds + power_times(facts.state, facts.guest).beyond_move_s
 
 
 def _returns_live(item: PlacedGuest) -> bool:

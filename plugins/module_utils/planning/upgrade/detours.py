@@ -105,11 +105,11 @@ class DetourSearch:
         """
         home = self.homes[unit[0].vmid]
         rivals = {rival.vmid for guest in unit for rival in order.rivals(guest, home)}
-        memory = sum(guest.maxmem for guest in unit if guest.running)
+        lack = order.ledger.memory_taken_by(ResourceNeed.memory_of(unit)) - order.ledger.memory_left(home)
 
         def rank(guest: Guest) -> tuple[bool, bool, bool, bool, int, int]:
-            is_enough = order.ledger.fits(home, ResourceNeed(max(0, memory - guest.maxmem)))
-            size = guest.maxmem if is_enough else -guest.maxmem
+            is_enough = guest.memory_in_use >= lack
+            size = guest.memory_in_use if is_enough else -guest.memory_in_use
             is_resident = guest.vmid not in self.homes
             return guest.vmid not in rivals, guest.type != "qemu", is_resident, not is_enough, size, guest.vmid
 
@@ -132,7 +132,7 @@ class DetourSearch:
 
     def _step_aside(self, order: ReturnOrder, group: Group) -> list[PlacedGuest]:
         """Return the group as placed on the emptiest node that takes it as it is; nothing if there is none."""
-        need = ResourceNeed(sum(guest.maxmem for guest in group if guest.running))
+        need = ResourceNeed.memory_of(group)
         for name in sorted(self._spare_nodes(group), key=lambda name: (order.ledger.load(name, need), name)):
             items = order.try_target(group, name)
             if items and not any(item.judged.risky or item.judged.facts.changes for item in items):

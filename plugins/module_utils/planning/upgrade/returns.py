@@ -67,8 +67,7 @@ class ReturnOrder:
 
     def try_target(self, group: Group, target: str) -> list[PlacedGuest]:
         """Return the guests as placed on the node in the present wave, without taking room; nothing if refused."""
-        memory = sum(guest.maxmem for guest in group if guest.running)
-        if not self.ledger.fits(target, ResourceNeed(memory)):
+        if not self.ledger.fits(target, ResourceNeed.memory_of(group)):
             return []
         if any(self._objection(guest, group, target) or self.rivals(guest, target) for guest in group):
             return []

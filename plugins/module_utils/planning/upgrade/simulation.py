@@ -351,11 +351,18 @@ class UpgradeSimulation:
         )
         if steps and set(steps.values()) != {number}:
             found = replace(found, moves=tuple(replace(move, step=steps[move.guest]) for move in found.moves))
+        found = replace(found, moves=tuple(map(self._with_isos_put_back, found.moves)))
         self.moves += found.moves
         self.blind_bytes += found.blind_bytes
         where = {move.guest: move.target for move in found.moves}
         self.state = after_moves(self.state, where, found.moves)
         return found
+
+    def _with_isos_put_back(self, move: Move) -> Move:
+        """Return a move that ejects a guest's ISOs again, if the guest has got them back at home in between."""
+        if move.discs or move.source != self.homes.get(move.guest):
+            return move
+        return replace(move, discs=next((dict(item.discs) for item in self.changes if item.vmid == move.guest), {}))
 
     def _home_after(self, nodes: Collection[str], moved: Collection[int] = ()) -> None:
         """Bring guests home with ``homing: each``: those of the nodes, and those that made room and whose node is done.

@@ -1,0 +1,130 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Shares too little memory among guests: who gets which target, and who goes down with its node. Only numbers count."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from .budgets import DisruptionBudget
+
+_VARIED = 16
+"""How many claims from each end of an order are tried at its other end."""
+_ROUNDS = 3
+_REPACKED = 40
+"""The number of claims up to which all are packed again for one that does not fit. More fill the gaps by themselves."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Claim:
+    """Guests that leave a node together, or stay together.
+
+    :ivar size: the bytes of memory that they use.
+    :ivar targets: the nodes that would take them, the best first; none if they stay in any case.
+    :ivar managed: how many of them are HA-managed.
+    :ivar moving_s: their downtime if they leave.
+    :ivar staying_s: their downtime if they stay, from the moment at which the last guest of their node is off.
+    :ivar shutdown_s: the seconds for which their node waits for them.
+    """
+
+    vmids: tuple[int, ...]
+    node: str
+    size: int
+    targets: tuple[str, ...]
+    managed: int
+    moving_s: float
+    staying_s: float
+    shutdown_s: float
+
+
+class Loss(NamedTuple):
+    """What a choice costs. Less is better, and an earlier field outweighs all later ones.
+
+    :ivar over_budget: the number of guests that are down beyond what ``max_down`` allows.
+    :ivar managed: the number of HA-managed guests that are down although they could migrate live.
+    """
+
+    over_budget: int
+    managed: int
+    seconds: int
+
+
+Shares = dict[Claim, str]
+"""The target of each claim that gets one."""
+
+
+def loss_of(claims: Collection[Claim], moving: Collection[Claim], budgets: Sequence[DisruptionBudget]) -> Loss:
+    """Return what it costs if only these of the claims get a target."""
+    staying = [claim for claim in claims if claim not in moving]
+    slowest = Counter[str]()
+    for claim in staying:
+        slowest[claim.node] = max(slowest[claim.node], round(claim.shutdown_s))
+    down = {vmid for claim in staying for vmid in claim.vmids}
+    seconds = sum(claim.staying_s + len(claim.vmids) * slowest[claim.node] for claim in staying)
+    return Loss(
+        sum(max(0, len(budget.members.keys() & down | budget.down) - budget.limit) for budget in budgets),
+        sum(claim.managed for claim in staying if not claim.moving_s),
+        round(seconds + sum(claim.moving_s for claim in moving)),
+    )
+
+
+def share_memory(claims: Sequence[Claim], room: Mapping[str, int], budgets: Sequence[DisruptionBudget]) -> Shares:
+    """Return the shares with the least loss that were found.
+
+    Claims are admitted in an order, as long as they fit. That order is improved by one claim at a time.
+
+    :param room: the bytes that each target has for the claims.
+    """
+    protected = {vmid for budget in budgets for vmid in budget.members}
+
+    def worth(claim: Claim) -> tuple[bool, bool, float]:
+        saved_s = claim.staying_s + claim.shutdown_s - claim.moving_s
+        return not protected.isdisjoint(claim.vmids), bool(claim.managed and not claim.moving_s), saved_s / claim.size
+
+    def loss(order: Sequence[Claim]) -> Loss:
+        return loss_of(claims, _admit(order, room), budgets)
+
+    best = sorted((claim for claim in claims if claim.targets), key=worth, reverse=True)
+    for _round in range(_ROUNDS):
+        better = min([best, *_variations(best)], key=loss)
+        if better is best:
+            break
+        best = better
+    return _admit(best, room)
+
+
+def _variations(order: list[Claim]) -> Iterator[list[Claim]]:
+    """Yield the orders in which one of the last claims comes first, or one of the largest comes last."""
+    for chosen in order[-_VARIED:]:
+        yield [chosen, *(claim for claim in order if claim is not chosen)]
+    for chosen in sorted(order, key=lambda claim: -claim.size)[:_VARIED]:
+        yield [*(claim for claim in order if claim is not chosen), chosen]
+
+
+def _admit(order: Sequence[Claim], room: Mapping[str, int]) -> Shares:
+    """Give targets to the claims in this order, as far as all that were admitted fit."""
+    shares: Shares = {}
+    left = dict(room)
+    for claim in order:
+        if target := next((node for node in claim.targets if left[node] >= claim.size), None):
+            shares[claim] = target
+            left[target] -= claim.size
+        elif len(shares) < _REPACKED and claim.size <= sum(left.values()):
+            shares, left = _pack([*shares, claim], room) or (shares, left)
+    return shares
+
+
+def _pack(claims: Sequence[Claim], room: Mapping[str, int]) -> tuple[Shares, dict[str, int]] | None:
+    """Put each claim where it fits most tightly, and return the shares and what is left; None if one does not fit."""
+    shares: Shares = {}
+    left = dict(room)
+    for claim in sorted(claims, key=lambda claim: (len(claim.targets) > 1, -claim.size)):
+        target = min((node for node in claim.targets if left[node] >= claim.size), key=left.__getitem__, default=None)
+        if target is None:
+            return None
+        shares[claim] = target
+        left[target] -= claim.size
+    return shares, left
