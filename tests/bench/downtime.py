@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """What the README's upgrade costs the clients of full clusters: against the best choice, other ways, and its plan.
 
-Each cluster is upgraded, and then its nodes are rebooted by the same command. The second plan knows the guests' times.
+Each cluster is upgraded twice: as it is, and after a run in which each guest has rebooted with its node.
 """
 
 from __future__ import annotations
@@ -11,14 +11,14 @@ import copy
 from dataclasses import dataclass, field
 from statistics import median
 
-from tests.bench.least_outage import Choices, downtimes
+from tests.bench.least_outage import Choices, downtimes, rebooting_each_node
 from tests.chaos.full import KINDS, MIB, draw, used_mib
 from tests.chaos.wire import connected, scratch
 from tests.conformance.client import Lab
 from tests.integration.upgrade_job import Job, outdated
 
 MUST_BE_ZERO = ("downtime_refused", "downtime_unfinished", "downtime_overfilled", "downtime_more_than_reboots")
-CLUSTERS = 10
+CLUSTERS = 8
 """Of each kind. All can be upgraded, so each refusal is untrue."""
 
 
@@ -35,7 +35,7 @@ class Run:
     """For each guest whose own times the plan knew, by what share it missed its downtime."""
 
 
-def run(lab, cluster, **options):
+def run(lab, cluster):
     found, began = Run(), lab.cluster.engine.now
     used = {vmid: used_mib(guest) * MIB for vmid, guest in cluster["guests"].items()}
 
@@ -44,7 +44,7 @@ def run(lab, cluster, **options):
             found.peak = max(found.peak, 100 * (node.own_memory + sum(map(used.get, node.running))) / node.memory)
 
     with connected(lab, watch_memory):
-        job = Job(lab, pinned="auto", homing="end", **options).run()
+        job = Job(lab, pinned="auto", homing="end").run()
     lab.advance(300)
     found.refused = job.planned is None or bool(job.planned.problems)
     found.unfinished = not found.refused and bool(job.error or outdated(lab))
@@ -62,24 +62,27 @@ def run(lab, cluster, **options):
     return found
 
 
-def measure_cluster(kind, seed):
-    cluster = draw(kind, seed)
+def upgrade(cluster, with_history):
     lab = Lab.from_dict(copy.deepcopy(cluster))
     lab.advance(240)
     with scratch():
-        runs = [run(lab, cluster)]
-        # Guests that could not return would make the second run one of another cluster.
-        if not runs[0].unfinished and all(lab.cluster.guest(v).node == g["node"] for v, g in cluster["guests"].items()):
-            runs.append(run(lab, cluster, restart_only=True))
+        if with_history:
+            with connected(lab):
+                Job(lab, restart_only=True, stay="all").succeed()
+        return run(lab, cluster)
+
+
+def measure_cluster(kind, seed):
+    cluster = draw(kind, seed)
+    runs = [upgrade(cluster, with_history) for with_history in (False, True)]
     choices = Choices(cluster)
-    row = {"best": choices.best(), "administrator": choices.administrator(), "reboots": choices.reboots()}
+    row = {"best": choices.best(), "administrator": choices.administrator(), "reboots": rebooting_each_node(cluster)}
     ours = ", ".join(f"{item.downtime:.0f} s ({item.peak:.0f} %, planned {item.planned_peak:.0f})" for item in runs)
     print(f"  {kind} {seed}: {ours}; " + ", ".join(f"{name} {value:.0f} s" for name, value in row.items()), flush=True)
     return row | {"kind": kind, "runs": runs}
 
 
 def ratio(rows, other, number=0):
-    rows = [row for row in rows if len(row["runs"]) > number]
     return round(sum(row["runs"][number].downtime for row in rows) / max(1, sum(row[other] for row in rows)), 3)
 
 

@@ -20,6 +20,7 @@ from tests.conformance.client import Lab
 
 _OFF = ("qmshutdown", "qmstop", "vzshutdown", "vzstop", "vzmigrate")
 _ON = ("qmstart", "vzstart")
+_REBOOT_S = 1800
 
 
 def outages(lab: Lab) -> dict[int, int]:
@@ -62,6 +63,16 @@ def _times_off(lab: Lab, since: float) -> Iterator[tuple[int, int, int]]:
             yield int(task["id"]), off.pop(int(task["id"])), task.get("endtime", task["starttime"])
 
 
+def rebooting_each_node(cluster: dict[str, Any]) -> float:
+    """Return the downtime of all guests if the nodes just reboot, one after the other."""
+    lab = Lab.from_dict(copy.deepcopy(cluster))
+    lab.advance(240)
+    for node in cluster["nodes"]:
+        lab.post(f"/nodes/{node}/status", {"command": "reboot"})
+        lab.advance(_REBOOT_S)
+    return sum(downtimes(lab, cluster).values())
+
+
 @dataclass(frozen=True)
 class Ways:
     """What each way costs one guest, in seconds.
@@ -98,10 +109,6 @@ class Choices:
     def best(self) -> float:
         """Return the least downtime among the choices that keep the most HA-managed guests online."""
         return sum(min(self._all_choices(guests))[1] for guests in self.guests.values())
-
-    def reboots(self) -> float:
-        """Return the downtime if the nodes just reboot, one after the other."""
-        return sum(map(_cost_of_staying, self.guests.values()))
 
     def administrator(self) -> float:
         """Return the downtime if what goes live migrates, the largest first and to the emptiest node."""

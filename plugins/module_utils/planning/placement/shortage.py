@@ -25,7 +25,7 @@ class Claim:
     :ivar size: the bytes of memory that they use.
     :ivar targets: the nodes that would take them, the best first; none if they stay in any case.
     :ivar managed: how many of them are HA-managed.
-    :ivar moving_s: their downtime if they leave.
+    :ivar moving_s: the downtime that it adds if they leave.
     :ivar staying_s: their downtime if they stay, from the moment at which the last guest of their node is off.
     :ivar shutdown_s: the seconds for which their node waits for them.
     """
@@ -44,7 +44,7 @@ class Loss(NamedTuple):
     """What a choice costs. Less is better, and an earlier field outweighs all later ones.
 
     :ivar over_budget: the number of guests that are down beyond what ``max_down`` allows.
-    :ivar managed: the number of HA-managed guests that are down although they could migrate live.
+    :ivar managed: the number of HA-managed guests that are down although they could leave at no cost.
     """
 
     over_budget: int

@@ -108,9 +108,11 @@ def _loss(search: TargetSearch, claims: Sequence[Claim], budgets: Sequence[Disru
 def _claims(search: TargetSearch) -> list[Claim]:
     """Return a claim for the running guests that stay, and for each whose target could still change."""
     rates = Rates.of(search.state, search.policy.judge.thresholds)
+    homes = search.policy.judge.homes
     found = []
     for unit, why in {item.why.unit: item.why for item in search.held.values() if is_running(item.guest)}.items():
         nodes = [node for node in search.open_nodes if why.lacks_only_room(node.name)]
+        nodes.sort(key=lambda node: node.name != homes.get(unit[0].vmid))
         restarting = [search.facts_for(guest, nodes[0]) for guest in unit if nodes and guest.type == "lxc"]
         found.append(_claim(search, unit, [node.name for node in nodes], restarting, rates))
     for item in search.placed.values():
@@ -125,7 +127,7 @@ def _claims(search: TargetSearch) -> list[Claim]:
 def _claim(
     search: TargetSearch, unit: Unit, targets: Sequence[str], restarting: Sequence[MoveFacts], rates: Rates
 ) -> Claim:
-    """:param restarting: the moves of those of the guests that would restart, there and back."""
+    """:param restarting: the moves of those of the guests that would restart."""
     state, node = search.state, unit[0].node
     absence_s = search.policy.absences.get(node, _DRAINED_S)
     return Claim(
@@ -134,7 +136,15 @@ def _claim(
         size=max(1, sum(guest.memory_in_use for guest in unit if guest.running)),
         targets=tuple(dict.fromkeys(targets)),
         managed=sum(map(state.managed, unit)),
-        moving_s=2 * sum(restart_downtime_s(facts, rates) for facts in restarting),
+        moving_s=sum(_more_restarts(search, facts) * restart_downtime_s(facts, rates) for facts in restarting),
         staying_s=sum(absence_s + power_times(state, guest).boot_s for guest in unit),
         shutdown_s=slowest_shutdown_s(state, unit),
     )
+
+
+def _more_restarts(search: TargetSearch, facts: MoveFacts) -> int:
+    """Return how many restarts a move adds to those that bring its guest home in any case."""
+    home = search.policy.judge.homes.get(facts.guest.vmid, facts.guest.node)
+    if home == facts.guest.node:
+        return 2
+    return 0 if home == facts.target.name else 1
