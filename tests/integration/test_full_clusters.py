@@ -6,13 +6,16 @@ import copy
 
 import pytest
 
+from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import deserialize_snapshot
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.options import Options
+from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_cluster
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.plan import drain_lines
 from tests.bench.downtime import run
 from tests.bench.least_outage import downtimes
 from tests.chaos import full
 from tests.chaos.wire import connected, scratch
 from tests.conformance.client import Lab
-from tests.integration.by_token import audit, succeeds, task
+from tests.integration.by_token import succeeds, task
 from tests.integration.inprocess import Killed
 from tests.integration.upgrade_job import Job, killed_when_the_node_takes_over, outdated
 from tests.integration.ways_case import OTHER_VENDOR, STORAGES, start, tasks
@@ -101,7 +104,8 @@ def test_memory_that_guests_do_not_use_costs_no_refusal_and_no_shutdown(pinned):
 @pytest.mark.parametrize(("own", "is_short"), [("20G", True), ("2G", False)])
 def test_the_audit_has_the_same_account(own, is_short):
     guests = {100: vm(24, ha=True), 200: vm(24, node="pve2", ha=True), 300: vm(24, node="pve3", ha=True)}
-    found = {finding.id for finding in audit(cluster(guests, memory_used=own))}
+    state = deserialize_snapshot(succeeds(cluster(guests, memory_used=own), "cluster_info", subset=["all"]))
+    found = {finding.id for finding in check_cluster(state, Options()).findings}
     assert ("failover-no-room" in found) == is_short
 
 
