@@ -3,7 +3,7 @@
 """Mirroring the disks of a running VM to the target, all at once, before its RAM (qemu-server BlockJob.pm).
 
 Each job copies the whole virtual disk, then what the guest wrote meanwhile, until it is ready; from then on every
-write of the guest waits for the target too ("actively synced").
+write of the guest waits for the target too ("actively synced"). A job that is slower than the guest never gets ready.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ CLOSE_ENOUGH = 0.5
 class Job:
     """One block job.
 
-    :ivar size: virtual size; :ivar total, done: bytes, growing with what the guest writes.
+    :ivar size: virtual size; :ivar total: bytes of all passes that have begun; :ivar began: time of the latest one.
     :ivar thin: the place of a target on LVM-thin, which grows with the job. :ivar skipped: bytes not written.
     """
 
@@ -55,15 +55,22 @@ class Job:
     transfer: Transfer | None = None
     thin: tuple[Cluster, str, str] | None = None
     skipped: int = 0
+    began: float = 0.0
 
     @property
     def done(self) -> float:
         return self.base + (self.transfer.done if self.transfer is not None else 0.0)
 
-    def line(self, seconds: int) -> str:
-        share = 100 * self.done / self.total if self.total else 100.0
+    def backlog(self, now: float) -> float:
+        """Bytes to send: the rest of this pass, and what the guest has written during it. No block counts twice."""
+        written = self.source.write_rate * (now - self.began) if self.transfer is not None else 0.0
+        return min(self.total - self.done + written, max(self.size, self.source.size))
+
+    def line(self, seconds: int, now: float) -> str:
+        total = self.done + self.backlog(now)
+        share = 100 * self.done / total if total else 100.0
         text = (
-            f"{self.id}: transferred {render_bytes(self.done)} of {render_bytes(self.total)} ({share:.2f}%) "
+            f"{self.id}: transferred {render_bytes(self.done)} of {render_bytes(total)} ({share:.2f}%) "
             f"in {render_duration(seconds)}"
         )
         return f"{text}, ready" if self.ready else text
@@ -133,7 +140,7 @@ class Mirrors:
         network, engine = self.m.cluster.network, self.m.engine
         left = job.size - job.base
         while True:
-            began = engine.env.now
+            job.began = engine.env.now
             fits = left if job.room is None else min(left, job.room)
             job.transfer = network.start(self.pipes, fits, job.limit)
             transfer = job.transfer
@@ -144,8 +151,9 @@ class Mirrors:
                 return
             job.base += left
             job.transfer = None
-            left = job.source.write_rate * (engine.env.now - began)
-            rate = max(1.0, job.size / max(1e-6, engine.env.now - began))
+            seconds = max(1e-6, engine.env.now - job.began)
+            left = min(job.source.write_rate * seconds, job.source.size)
+            rate = max(1.0, job.size / seconds)
             if left <= rate * CLOSE_ENOUGH or left < 65536:
                 job.ready = True
                 return
@@ -177,7 +185,7 @@ class Mirrors:
                 for job in self.jobs:
                     if not job.reported:
                         if seconds or job.ready:
-                            m.task.log(job.line(seconds))
+                            m.task.log(job.line(seconds, m.engine.env.now))
                         job.reported = job.ready
                 if any(job.failed for job in self.jobs) or (broken is not None and seconds >= broken):
                     raise Lost
@@ -216,7 +224,7 @@ class Mirrors:
         self.cancel()
         job.base, job.transfer = float(job.target.used + job.skipped), None
         for waited in range(thin_pools.QUEUE_SECONDS):
-            self.m.task.log(job.line(seconds + waited))
+            self.m.task.log(job.line(seconds + waited, self.m.engine.env.now))
             yield from self.m.pause(1.0)
         thin_pools.halt_writers(*job.thin)
         yield from self._give_up()
