@@ -54,5 +54,9 @@ def test_the_advised_limit_ends_the_warning(name, options):
 
     guests = {100: LARGE, 101: LARGE, 102: UNDER_HA}
     (remedy,) = warnings(guests)
-    assert not warnings(guests, bwlimit=re.search(r"bwlimit=(\w+)", remedy)[1])
+    advised = dict(re.findall(r"(parallel\w*|bwlimit)=(\w+)", remedy))
+    # 70 % of 1 Gbit/s, not shared.
+    assert advised == {"parallel": "1", "parallel_target": "1", "bwlimit": "83M"}
+    assert not warnings(guests, **advised)
+    assert warnings(guests, bwlimit=advised["bwlimit"])
     assert not warnings({100: LARGE, 101: LARGE})

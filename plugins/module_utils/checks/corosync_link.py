@@ -60,10 +60,7 @@ def check_long_copies(
     wild = [copy for copy in copies if not is_tame(copy)]
     if not wild:
         return
-    mib = max(1, int(link * _ADVISED_SHARE / at_once / _MIB))
-    remedy = f"set bwlimit={mib}M"
-    if any(copy.ha for copy in wild):
-        remedy = f"limit migrations to {mib} MiB/s in the datacenter options, because HA ignores the option bwlimit"
+    remedy = _advise_limits(link, at_once, ha=any(copy.ha for copy in wild))
     if not mbit:
         remedy += " (that suits 1 Gbit/s; give link_mbit for another link)"
     yield FLOODED.found(
@@ -71,8 +68,33 @@ def check_long_copies(
         " only link, and then HA may fence nodes",
         remedy,
         nodes=sorted(shared),
-        bwlimit_kib=mib * 1024,
+        bwlimit_kib=_advised_mib(link, at_once) * 1024,
+        at_once=at_once,
     )
+
+
+def _advise_limits(link: float, at_once: int, *, ha: bool) -> str:
+    """Return how to leave room on a link of so many bytes/s.
+
+    Fewer migrations come before a lower limit: they take as long together, and a busy VM outruns a slow copy.
+    """
+    alone_mib = _advised_mib(link, 1)
+    limit = f"set bwlimit={alone_mib}M"
+    if ha:
+        limit = (
+            f"limit migrations to {alone_mib} MiB/s in the datacenter options, because HA ignores the option bwlimit"
+        )
+    if at_once == 1:
+        return limit
+    return (
+        f"migrate one guest at a time with parallel=1 and parallel_target=1, and {limit}; {at_once} at a time need a"
+        f" limit of {_advised_mib(link, at_once)} MiB/s, at which a busy VM may not converge"
+    )
+
+
+def _advised_mib(link: float, at_once: int) -> int:
+    """Return the limit in MiB/s for each of the copies that share a link of so many bytes/s."""
+    return max(1, int(link * _ADVISED_SHARE / at_once / _MIB))
 
 
 def _shares_only_link(state: ClusterState, node: str) -> bool:
