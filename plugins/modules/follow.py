@@ -101,6 +101,7 @@ guests:
     progress:
       description: Progress in bytes, bytes per second and seconds. For a live migration that does not converge,
         C(dirty_rate_bytes_s) is how fast memory changes, and C(allowed_pause_ms) the raised limit of the pause.
+        C(lagging_disks) are the drives whose copy does not catch up with the VM's writes.
       type: dict
       sample: {"phase": "disks", "percent": 37, "done_bytes": 44238349926, "total_bytes": 118111600640,
                "rate_bytes_s": 222298112, "eta_s": 332}

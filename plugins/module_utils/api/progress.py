@@ -11,12 +11,15 @@ from typing import Any
 
 from ..common.propstring import parse_size
 from ..common.quantity import parse_seconds
-from .tasks import strip_timestamp
+from .mirror_trend import MirrorSample, MirrorTrend
+from .tasks import parse_timestamp, strip_timestamp
+from .throttling import Throttling
 
 _SIZE = r"(\d+(?:\.\d+)? ?[KMGTP]?(?:iB|B)?)"
 
 _MIRROR = re.compile(
-    rf"^(?:mirror|drive|restore)-(\S+): transferred {_SIZE} of {_SIZE} \(\d+(?:\.\d+)?%\)(?: in ([\ddhms ]+)(?=,|$))?"
+    rf"^(?:mirror|drive|restore)-(\S+): transferred {_SIZE} of {_SIZE} \((\d+(?:\.\d+)?)%\)"
+    r"(?: in ([\ddhms ]+)(?=,|$))?(, ready|, still busy)?"
 )
 _CONVERT = re.compile(rf"^transferred {_SIZE} of {_SIZE} \(")
 _MEMORY = re.compile(rf"^migration active, transferred {_SIZE} of {_SIZE} VM-state(?:, {_SIZE}/s)?")
@@ -55,6 +58,7 @@ class Progress:
     :ivar allowed_pause_ms: the milliseconds to which Proxmox VE has raised the allowed pause of a move that does not
         converge.
     :ivar dirty_rate: bytes/s of memory that the VM changes, while that is more than is sent; otherwise 0.
+    :ivar mirrors: the trend of each disk that is copied while its VM runs, by drive.
     """
 
     phase: Phase = Phase.PREPARING
@@ -66,6 +70,8 @@ class Progress:
     memory: int = 0
     allowed_pause_ms: int | None = None
     dirty_rate: int = 0
+    mirrors: dict[str, MirrorTrend] = field(default_factory=dict)
+    throttling: Throttling = field(default_factory=Throttling)
     _disks: dict[str, tuple[int, int]] = field(default_factory=dict)
     _memory: int = 0
     _volumes: int = 0
@@ -84,9 +90,26 @@ class Progress:
 
     @property
     def eta(self) -> float | None:
-        """Return the seconds until the present phase is done, at the present rate."""
+        """Return the seconds until the present phase is done, at the present rate; None if no end is in sight."""
         left = self.total - self.done
-        return left / self.rate if self.rate > 0 and left > 0 else None
+        gain = self.rate - sum(trend.growth_rate for trend in self._running_mirrors.values())
+        if self.lagging_disks or gain <= 0 or left <= 0:
+            return None
+        return left / gain
+
+    @property
+    def lagging_disks(self) -> list[str]:
+        """The drives whose copy does not catch up with the writes of the VM."""
+        return [drive for drive, trend in self._running_mirrors.items() if trend.lags]
+
+    @property
+    def hopeless_disks(self) -> list[str]:
+        """The drives whose copy has lagged for so long that it will not end."""
+        return [drive for drive, trend in self._running_mirrors.items() if trend.is_hopeless]
+
+    @property
+    def _running_mirrors(self) -> dict[str, MirrorTrend]:
+        return self.mirrors if self.phase is Phase.DISKS else {}
 
     def values(self) -> dict[str, Any]:
         """Return the progress as the values of a row, in bytes, bytes/s and seconds."""
@@ -99,6 +122,7 @@ class Progress:
             "eta_s": None if self.eta is None else round(self.eta),
             "allowed_pause_ms": self.allowed_pause_ms,
             "dirty_rate_bytes_s": self.dirty_rate,
+            "lagging_disks": self.lagging_disks,
         }
 
     def feed(self, lines: list[str], now: float) -> None:
@@ -109,7 +133,7 @@ class Progress:
         before = (self.phase, self.done)
         log_has_rate = False
         for line in lines:
-            log_has_rate = self._parse_line(strip_timestamp(line)) or log_has_rate
+            log_has_rate = self._parse_line(line) or log_has_rate
         phase, done = before
         if phase is not self.phase:
             self._at = now
@@ -120,18 +144,12 @@ class Progress:
                 self.rate = (self.done - done) / (now - self._at)
             self._at = now
 
-    def _parse_line(self, text: str) -> bool:
+    def _parse_line(self, line: str) -> bool:
         """Update the progress from one line of the log, and return whether the line states the rate."""
+        text = strip_timestamp(line)
         if match := _MIRROR.match(text):
-            self._disks[match[1]] = (_parse_bytes(match[2]), _parse_bytes(match[3]))
-            done = sum(done for done, _total in self._disks.values())
-            total = sum(total for _done, total in self._disks.values())
-            self._set_phase(Phase.DISKS, done, total)
-            if match[4] and (elapsed := parse_seconds(match[4].strip())):
-                # All disks are copied at the same time, so the newest line has the time for all of them.
-                self.rate = self.done / elapsed
-                return True
-        elif match := _CONVERT.match(text):
+            return self._note_mirror(match)
+        if match := _CONVERT.match(text):
             # qemu-img copies the disks of stopped VMs. It reports neither a rate nor the time.
             self._disks["copy"] = (_parse_bytes(match[1]), _parse_bytes(match[2]))
             self._set_phase(Phase.DISKS, *self._disks["copy"])
@@ -141,13 +159,18 @@ class Progress:
             self._set_phase(Phase.MEMORY, self._memory, total)
             dirty = _DIRTY.search(text)
             self.dirty_rate = _parse_bytes(dirty[1]) if dirty else 0
+            self.throttling.note_memory(
+                parse_timestamp(line), sent=self._memory, total=_parse_bytes(match[2]), outruns_link=bool(dirty)
+            )
             if match[3]:
                 self.rate = float(_parse_bytes(match[3]))
                 return True
         elif match := _RAISED.match(text):
             self.allowed_pause_ms = round(float(match[1]))
+            self.throttling.note_repetition(parse_timestamp(line))
         elif match := _SPEED.match(text):
             self.downtime_ms = int(match[2])
+            self.throttling.until = parse_timestamp(line)
         elif match := _STATE.match(text):
             self._memory = _parse_bytes(match[1])
         elif match := _ESTIMATE.match(text):
@@ -176,6 +199,24 @@ class Progress:
         elif _FINISHING.match(text) or text.startswith(("start final cleanup", "start container on")):
             self.phase, self.done, self.total = Phase.FINISHING, 0, 0
         return False
+
+    def _note_mirror(self, match: re.Match[str]) -> bool:
+        """Update the progress from a line of a mirror, and return whether the line gives the rate."""
+        drive, sent, size, percent, duration, ready = match.groups()
+        self._disks[drive] = (_parse_bytes(sent), _parse_bytes(size))
+        done = sum(done for done, _total in self._disks.values())
+        total = sum(total for _done, total in self._disks.values())
+        self._set_phase(Phase.DISKS, done, total)
+        seconds = parse_seconds(duration.strip()) if duration else 0.0
+        sample = MirrorSample(seconds, total=_parse_bytes(size), percent=float(percent), ready=bool(ready))
+        if drive in self.mirrors:
+            self.mirrors[drive].add(sample)
+        else:
+            self.mirrors[drive] = MirrorTrend.starting_with(sample)
+        if seconds:
+            # All disks are copied at the same time, so the newest line has the time for all of them.
+            self.rate = self.done / seconds
+        return bool(seconds)
 
     def _set_phase(self, phase: Phase, done: int, total: int) -> None:
         self.phase, self.done, self.total = phase, done, total

@@ -102,6 +102,12 @@ def restart_downtime_ms(lines: list[str]) -> int | None:
     return int(took.total_seconds() * 1000) if took.total_seconds() >= 0 else None
 
 
+def parse_timestamp(line: str) -> datetime | None:
+    """Return the local time at the start of a line; None if it has none."""
+    stamp = _STAMP.match(line)
+    return datetime.fromisoformat(stamp[0].strip()) if stamp else None
+
+
 def strip_timestamp(line: str) -> str:
     return _STAMP.sub("", line).strip()
 

@@ -27,6 +27,12 @@ def format_downtime(row: Row) -> str:
     return f", paused for {downtime_ms} ms"
 
 
+def format_throttling(row: Row) -> str:
+    """Return ``, throttled for about 48 s`` for a VM that was slowed down for its live migration; otherwise nothing."""
+    seconds = row.get("throttled_s")
+    return f", throttled for about {format_duration(seconds)}" if seconds else ""
+
+
 def format_warning(finding: Mapping[str, Any]) -> str:
     """Return the sentence for a finding that does not stop the work: its problem, its ID and its remedy."""
     return f"{finding['message']} ({finding['id']}); {finding['remedy']}."

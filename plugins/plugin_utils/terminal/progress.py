@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from ...module_utils.common.quantity import format_count, format_duration
-from ...module_utils.work.report import format_downtime, label_of
+from ...module_utils.work.report import format_downtime, format_throttling, label_of
 
 _UNITS = ("B", "KiB", "MiB", "GiB", "TiB", "PiB")
 
@@ -28,7 +28,7 @@ def line(row: Mapping[str, Any]) -> str:
         return f"  {label}{what}  {row['doing']} …"
     head = f"  {label}{what}  {row['source']} → {row['target']}"
     if state == "done":
-        paused = format_downtime(row)
+        paused = format_downtime(row) + format_throttling(row)
         took = row.get("duration_s") or row.get("elapsed_s")
         return f"{head}  done" + (f" in {format_duration(took)}{paused}" if took is not None else paused)
     if state == "missed":
@@ -60,6 +60,8 @@ def _total(row: Mapping[str, Any]) -> str:
 def _progress(values: Mapping[str, Any]) -> str:
     if values["phase"] == "memory" and (values.get("allowed_pause_ms") or values.get("dirty_rate_bytes_s")):
         return _not_converging(values)
+    if values.get("lagging_disks"):
+        return _not_catching_up(values)
     parts = [str(values["phase"])]
     if values.get("percent") is not None:
         parts[0] += f" {values['percent']} %"
@@ -81,6 +83,13 @@ def _not_converging(values: Mapping[str, Any]) -> str:
     if values["allowed_pause_ms"]:
         parts.append(f"allowed pause raised to {values['allowed_pause_ms']} ms")
     return f"memory does not converge: {', '.join(parts)}"
+
+
+def _not_catching_up(values: Mapping[str, Any]) -> str:
+    """Leave out the percentage, which stays near 100 while the total grows."""
+    disks = ", ".join(values["lagging_disks"])
+    sent = f"{size(values['done_bytes'])} sent at {size(values['rate_bytes_s'])}/s"
+    return f"the copy of {disks} does not catch up with the VM's writes: {sent}"
 
 
 def amount(done: float, total: float) -> str:
