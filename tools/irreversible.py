@@ -47,10 +47,11 @@ STEPS = {
         what="Cancel a migration or the move of a disk",
         by="migrate drain upgrade_step move_disk apply node_maintenance",
         proof="It exceeds ``max_pause``, or its timeout with ``on_timeout: cancel``, or it hangs because its target is"
-        " offline, or it is live and other guests have died of such moves."
+        " offline, or it is live and its disks do not catch up, or other guests have died of such moves."
         " ``follow`` cancels nothing, and the move of a disk is only cancelled by the run that started it.",
         places=(
             "execution/move/follow.py:_cancel_for_danger cancel",
+            "execution/move/follow.py:_cancel_for_mirror cancel",
             "execution/move/follow.py:_cancel_for_pause cancel",
             "execution/move/outcome.py:_cancel_and_wait cancel",
             "execution/storage/move_disk.py:_cancel cancel",

@@ -36,6 +36,8 @@ options:
       - If a VM changes its memory faster than it is sent, Proxmox VE keeps doubling the time for which the VM may be
         paused at the end. Cancel the move when that time exceeds this one, such as V(500ms) or V(2s). The VM then
         keeps running on its node. By default, or with V(0), there is no limit.
+      - Drains, upgrades and moves of several guests try such a VM once more, with no other migration on its link.
+      - A VM whose own C(migrate_downtime) is longer is refused before the start (finding C(pause-above-limit)).
       - This is a best effort. If the move ends before it is cancelled, a warning reports the longer pause.
       - For guests under HA, it needs C(Sys.Modify) on C(/nodes/{node}).
     type: str

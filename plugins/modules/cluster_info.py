@@ -179,7 +179,8 @@ guest_configs:
     - C(pending_disks) is what only pending changes refer to; for containers only if at most 200 guests are read.
       C(pending_keys) are all keys with a pending change, and C(pending_removals) those that go away.
       C(absent_files) are its hook script and snippets on shared storage that no longer exist.
-      C(used) has the used bytes of local disks whose full size might not fit elsewhere. C(migrate_speed) is in MiB/s.
+      C(used) has the used bytes of local disks whose full size might not fit elsewhere. C(migrate_speed) is in MiB/s,
+      and C(migrate_downtime) in seconds.
       C(listed_sizes) has the bytes that the storage reports for local disks whose size a target might round up.
   returned: when V(guest_configs) is in O(subset)
   type: list

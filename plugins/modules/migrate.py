@@ -227,6 +227,14 @@ downtime_ms:
   returned: success
   type: int
   sample: 64
+throttled_s:
+  description:
+    - Seconds for which QEMU slowed the VM's CPUs down, so that its memory could converge.
+    - Proxmox VE does not log that, so this is an estimate. V(0) means that the log shows no sign of it.
+  returned: success
+  type: int
+  sample: 0
+  version_added: 1.5.0
 bytes:
   description: Bytes of disks and memory that were copied, according to the log.
   returned: success

@@ -25,6 +25,8 @@ checks/disks.py:
   pct set --protection: test_advice_data::test_what_stops_a_new_storage_id[protection]
   pvesm status: looks
   zfs set: test_advice_data::test_a_volume_that_stays_thick_under_a_thin_storage_id
+checks/pause.py:
+  qm set --migrate_downtime: test_convergence::test_a_longer_migrate_downtime_is_refused_until_it_is_lowered_as_advised
 checks/thin_pools.py:
   lvextend --poolmetadatasize: test_thin_pools::test_full_metadata_is_refused_until_it_is_enlarged_as_advised
 execution/guest/full_pool.py:

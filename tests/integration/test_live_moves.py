@@ -64,9 +64,7 @@ def test_a_move_that_does_not_converge_is_shown() -> None:
 @pytest.mark.parametrize("ha", [False, True])
 def test_max_pause_cancels_it_and_the_vm_runs_on(ha: bool) -> None:
     lab = start(**BUSY, ha=ha)
-    with pytest.raises(
-        TaskFailed, match=r"to 800 ms, above max_pause \(500 ms\)\. The guest is on pve1 and runs; no lock"
-    ):
+    with pytest.raises(TaskFailed, match=r"to 800 ms, above max_pause \(500 ms\).* is on pve1 and runs; no lock"):
         migrate(lab, max_pause=0.5)
     assert 100 not in lab.cluster.nodes["pve2"].running
 
@@ -77,7 +75,7 @@ def test_a_move_within_max_pause_is_left_alone() -> None:
 
 
 def test_a_longer_pause_that_could_not_be_prevented_is_reported() -> None:
-    result = migrate(start(**BUSY, migrate_downtime=5), max_pause=1)
+    result = migrate(start(**BUSY, migrate_downtime=5), max_pause=1, accept=frozenset({"pause-above-limit"}))
     assert "longer than max_pause (1000 ms)" in result["warnings"][0]
 
 
@@ -121,11 +119,11 @@ def test_connections_of_ha_guests_move_from_9_3_on() -> None:
     assert migrate(new, with_conntrack_state=True)["moved"] and "conntrack state entries" in logs(new)[0]
 
 
-def test_a_drain_cancels_such_a_move_once_and_tries_no_other_target(tmp_path: Path) -> None:
+def test_a_drain_cancels_such_a_move_twice_and_tries_no_other_target(tmp_path: Path) -> None:
     lab = start(**BUSY)
     with pytest.raises(TaskFailed, match="above max_pause"):
         drain(lab, tmp_path / "journal", max_pause=0.5)
-    assert len(logs(lab)) == 1 and 100 in lab.cluster.nodes["pve1"].running
+    assert len(logs(lab)) == 2 and 100 in lab.cluster.nodes["pve1"].running
 
 
 @pytest.mark.parametrize("wanted", [True, False])

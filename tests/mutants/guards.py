@@ -8,7 +8,7 @@ BY_STEP = {
         "execution/node/cordon.py": "require_uncordoned require_in_service require_not_stopping",
     },
     "cancel": {
-        "execution/move/follow.py": "_enforces_max_pause _exceeds_max_pause",
+        "execution/move/follow.py": "_enforces_max_pause _exceeds_max_pause _has_endless_mirror",
         "execution/move/observe.py": "_is_stalled_by_lost_target",
         "execution/move/outcome.py": "handle_timeout",
         "execution/storage/move_disk.py": "_handle_timeout",

@@ -191,6 +191,7 @@ def _vm(row: Map) -> dict[str, Any]:
         "cores": row.integer("cores"),
         "sockets": row.integer("sockets"),
         "migrate_speed": row.integer("migrate_speed"),
+        "migrate_downtime": row.number("migrate_downtime"),
         "vcpus": row.integer("vcpus"),
         "cpu": cpu.text("type", "kvm64") + (f",flags={flags}" if flags else ""),
         "machine": row.text("machine"),

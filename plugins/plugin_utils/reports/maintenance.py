@@ -192,6 +192,7 @@ def of_nodes(
         "shut_down": list(dict.fromkeys(label_of(item) for row in rows for item in row["stopped"])),
         "restarted": list(dict.fromkeys(label_of(move) for move in moved if move.get("mode") == "restart")),
         "outages": [{"guest": label, "seconds": round(seconds)} for label, seconds in _outages(rows, moved).items()],
+        "throttled": [{"guest": label, "seconds": seconds} for label, seconds in _throttled(moved).most_common()],
         "totals": {
             "nodes": len(worked),
             "done": sum(row["state"] == "done" for row in worked),
@@ -218,6 +219,15 @@ def _outages(nodes: Iterable[Mapping[str, Any]], moved: Iterable[Mapping[str, An
             found[label_of(move)] += move["downtime_ms"] / 1000
     for guest in (guest for node in nodes for guest in node["stopped"] if guest.get("outage_s")):
         found[label_of(guest)] += guest["outage_s"]
+    return found
+
+
+def _throttled(moved: Iterable[Mapping[str, Any]]) -> Counter[str]:
+    """Return the seconds for which each VM was throttled in all its live migrations."""
+    found = Counter[str]()
+    for move in moved:
+        if move.get("throttled_s"):
+            found[label_of(move)] += move["throttled_s"]
     return found
 
 
@@ -296,6 +306,8 @@ def figures(report: Mapping[str, Any]) -> str:
         text += ", but not all guests were moved" + ("" if any("renewing " in row["name"] for row in rest) else " back")
     for key, words in (("shut_down", "Shut down"), ("restarted", "Restarted to move")):
         text += f". {words}: {format_short_list(report[key], 8)}" if report[key] else ""
+    if throttled := [f"{row['guest']} for about {format_duration(row['seconds'])}" for row in report["throttled"]]:
+        text += f". Throttled: {format_short_list(throttled, 8)}"
     if totals.get("outage_s"):
         text += f". Without service: {format_duration(totals['outage_s'])} in all"
     return f"{text}."

@@ -89,6 +89,21 @@ def test_a_pause_has_to_exceed_the_limit(allowed_ms, exceeds):
 
 
 @pytest.mark.parametrize(
+    ("disks", "seen", "cancelled"),
+    [
+        (["scsi0"], {}, True),
+        ([], {}, False),
+        (["scsi0"], {"landed": True}, False),
+        (["scsi0"], {"cancels": False}, False),
+        (["scsi0"], {"_mirror_cancelled": True}, False),
+    ],
+)
+def test_only_a_running_move_with_a_hopeless_mirror_is_cancelled_and_only_once(disks, seen, cancelled):
+    move = replace(follower(), progress=Mock(hopeless_disks=disks), **seen)
+    assert move._has_endless_mirror == cancelled
+
+
+@pytest.mark.parametrize(
     ("change", "offline", "hangs"),
     [
         ({}, True, True),
@@ -147,6 +162,7 @@ def test_a_late_move_of_a_disk_is_only_cancelled_on_request_by_its_own_run(chang
     mover.work.step.adopted = False
     mover.work.cut_short.return_value = False
     mover.configure_mock(**change)
+    mover.progress.lagging_disks = []
     assert refuses(TimedOut, move_disk._handle_timeout, mover, saying=said) == bool(said)
     assert cancelling.called == (answer is not None)
 

@@ -222,7 +222,7 @@ class DrainRun:
 
         Guests that are locked cannot be planned for.
 
-        :raises Conflict: others keep starting moves.
+        :raises Conflict: others keep starting moves, or one of their moves will not end.
         """
         work, others = self.work, self.other_runs
         earlier = EarlierMoves(self.session)
@@ -232,6 +232,7 @@ class DrainRun:
             if others.holding:
                 self.report.show([{"vmid": 0, "name": "", "state": "waiting", "held_by": sorted(others.holding)}])
             self.report.show(earlier.rows(others.holding, self.view.guests))
+            earlier.require_end_in_sight()
             return not others.waits
 
         if self.nodes and all(map(self.view.seen().node, self.nodes)):

@@ -7,13 +7,14 @@ from __future__ import annotations
 from collections.abc import Callable, Collection
 from dataclasses import dataclass, field
 
-from ...api.errors import MobilityError, TimedOut
+from ...api.errors import Conflict, MobilityError, TimedOut
 from ...api.session import Session
 from ...api.upid import Upid
 from ...common.ignoring import ignoring
 from ...model.cluster.resources import Guest
 from ...work.engine import wait
 from ...work.report import Row
+from ..move.convergence import explain_hopeless_mirror
 from ..move.follow import POLL, MoveFollower
 from ..move.in_progress import find_move
 from ..move.verdict import MoveState
@@ -50,6 +51,20 @@ class EarlierMoves:
                 if follower.verdict.state is MoveState.GOING and follower.observe().state is not MoveState.FAILED:
                     rows += follower.rows()
         return rows
+
+    def require_end_in_sight(self) -> None:
+        """Refuse to wait for a move whose disks do not catch up. It is not this run's to cancel.
+
+        :raises Conflict: there is such a move.
+        """
+        for follower in self._followers.values():
+            if follower.progress.hopeless_disks and follower.verdict.state is MoveState.GOING and not follower.landed:
+                moving, mirror = follower.moving, explain_hopeless_mirror(follower)
+                raise Conflict(
+                    f"The move of {moving.label} to {moving.target} began before this run, and will not end:"
+                    f" {mirror.why}. Stop its task on {moving.source} ({moving.task}), and run this again.",
+                    task=moving.task,
+                )
 
 
 def await_earlier_moves(work: DrainRecord, have_ended: Callable[[], bool], timeout: float) -> None:

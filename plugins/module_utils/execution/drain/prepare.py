@@ -37,6 +37,7 @@ from ...work.report import Report
 from ..executor.ha_rules import require_right_to_relax
 from ..locate import read_resources
 from ..move.in_flight import InFlightReader
+from ..move.pause_limit import require_pauses_within_limit
 from ..move.policy import resolve_placement
 from ..move.way import uses_of_move
 from ..rights import Rights, missing_privileges, read_rights, refuse_missing, require_privileges
@@ -122,6 +123,7 @@ def prepare_drain(work: DrainRecord, request: DrainRequest, report: Report) -> P
         raise Blocked(why, **check_mode_result(plan, step, work.path))
     report.plan(plan.as_dict(), step.number)
     _refuse_if_targets_too_old(plan, step, state)
+    require_pauses_within_limit(state, plan.moves_of(step), request.move.max_pause, request.move.accept)
     findings += flooding_findings(plan, plan.moves_of(step), state, request.policy.judge)
     # The plan has a line for the pending changes of each guest.
     shown = [item for item in findings if item.id not in {*request.policy.judge.accept, PENDING.id}]

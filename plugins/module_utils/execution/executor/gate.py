@@ -16,7 +16,14 @@ from ...model.moves.in_flight import MovesInFlight
 from ...model.moves.move import Mode
 from ...planning.placement.policy import Pinned
 from ...work.claims import Claims
-from ..move.admission import MustWait, claim_of, wait_for_partners, wait_if_space_is_unsure, waiting_if_others_block
+from ..move.admission import (
+    MustWait,
+    claim_of,
+    wait_for_free_links,
+    wait_for_partners,
+    wait_if_space_is_unsure,
+    waiting_if_others_block,
+)
 from ..move.budgets import find_exceeded_budget
 from ..move.handle import MoveHandle
 from ..move.in_flight import InFlightReader
@@ -63,10 +70,13 @@ class MoveGate:
         self.claims = Claims(self.view.session.clock, (node.name for node in self.view.cached_state().nodes))
         self._reader = InFlightReader(self.view.session)
 
-    def admit(self, guest: Guest, targets: tuple[str, ...], going: Collection[MoveHandle]) -> MoveDecision:
+    def admit(
+        self, guest: Guest, targets: tuple[str, ...], going: Collection[MoveHandle], *, alone: bool = False
+    ) -> MoveDecision:
         """Check a move in this run's turn, claim it, and return the decision.
 
         :param going: the moves of this run that are in progress.
+        :param alone: whether the move needs the links of its nodes to itself.
         :raises MustWait: moves of others have to end first.
         :raises OverBudget: too many guests of a group would be down.
         :raises MobilityError: the move is refused.
@@ -77,6 +87,8 @@ class MoveGate:
             with waiting_if_others_block(others, targets):
                 decision = self._decide(guest, targets, going, others)
             wait_if_space_is_unsure(decision.findings, others, decision.target)
+            if alone and decision.start:
+                wait_for_free_links(guest, decision.target, others)
             if decision.moving is not None:
                 self.claims.add(claim_of(decision.moving))
             return decision

@@ -29,6 +29,7 @@ from ...planning.placement.progress import DrainMove
 from ..move.follow import MoveFollower
 from ..move.handle import MoveHandle
 from .ha_rounds import EARLY, HaRounds
+from .second_attempts import SecondAttempts
 from .state import RunState
 from .view import ClusterView
 
@@ -115,6 +116,7 @@ class MoveQueue:
     begins: dict[int, float] = field(default_factory=dict)
     read_at: float | None = None
     rates: Rates | None = None
+    second_attempts: SecondAttempts = field(default_factory=SecondAttempts)
 
     def asked(self, entry: DrainMove, moving: MoveHandle, now: float) -> None:
         """Note when the HA manager is expected to start a move that was just requested."""
@@ -162,7 +164,7 @@ class MoveQueue:
         if not waiting:
             return None
         for entry, places in self._candidates_with_slots(going, waiting, now):
-            if free := self._free_targets(entry, places):
+            if free := self._free_targets(entry, places, going):
                 return entry, free
         return None
 
@@ -200,10 +202,11 @@ class MoveQueue:
                 return True
         return False
 
-    def _free_targets(self, entry: DrainMove, places: MoveSlots) -> tuple[str, ...]:
+    def _free_targets(self, entry: DrainMove, places: MoveSlots, going: Mapping[int, MoveFollower]) -> tuple[str, ...]:
         """Return the targets that have a free slot now, best first; none unless the best one has."""
         wanted = self.targets(entry)
-        free = tuple(name for name in wanted if places.has(entry.move.source, name, entry.move.ha))
+        with_slot = (name for name in wanted if places.has(entry.move.source, name, entry.move.ha))
+        free = tuple(name for name in with_slot if not self.second_attempts.must_wait(entry, name, going))
         return free if free and free[0] == wanted[0] else ()
 
     def _candidates_with_slots(

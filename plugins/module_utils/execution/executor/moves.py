@@ -60,6 +60,8 @@ LOG_EVERY = 20.0
 """Seconds after which the log of a move is read again. The status of the tasks is read for all moves at once."""
 FIRST_LOG = 8.0
 """Seconds after which the log of a move is read for the first time. Before that, it shows no progress."""
+HA_NOTICES = 30.0
+"""Seconds within which the HA manager has closed a failed move. A request before that would be taken for that move."""
 HA_START = 120.0
 """Seconds within which the HA manager starts a container again whose move has failed."""
 COMES_ALONG = 180.0
@@ -250,7 +252,10 @@ class StepMoves:
                 self._overtaken.add(entry.move.id)
                 self.state.change(entry, stage=WAITING, handle=None, asked=False)
                 self._postpone(entry, error.message)
+            elif self.queue.second_attempts.grant(entry, error):
+                self._queue_second_attempt(entry, error)
             else:
+                self.queue.second_attempts.note_in_error(entry, error)
                 self._handle_failure(entry, error)
         else:
             row = outcome.success_values(follower)
@@ -258,6 +263,14 @@ class StepMoves:
                 row["qemu"] = self.trial.version_of(follower.moving.target)
             self._durations.append(row["duration_s"])
             self._record_arrival(entry, {**row, "state": "moved", "ran": follower.moving.ran})
+
+    def _queue_second_attempt(self, entry: DrainMove, error: MobilityError) -> None:
+        """Put a move that did not converge back in the queue, and report that."""
+        self.view.forget()
+        self.state.change(entry, stage=WAITING, handle=None, asked=False, why=error.message)
+        entry.not_before = self.session.clock.monotonic() + (HA_NOTICES if entry.move.ha else REST)
+        why = f"{cause(error.message)}. It is tried once more, with the link to itself"
+        self._news.append({**entry.common_row_fields(), "state": "missed", "msg": why})
 
     def _note_tasks(self) -> None:
         """Write to the journal the tasks that the HA manager has started for requested moves."""
@@ -270,6 +283,7 @@ class StepMoves:
     def _record_arrival(self, entry: DrainMove, row: Mapping[str, Any]) -> None:
         self.view.forget()
         row = {**entry.common_row_fields(), **row, "attempts": len(entry.failed) + 1}
+        row = self.queue.second_attempts.with_first_attempt(entry, row)
         if entry.error is not None and entry.error.details.get("halted"):
             # The guest has found another target, but those on the pool that it has filled still wait.
             row["warnings"] = [*row.get("warnings", ()), entry.error.message]
@@ -334,7 +348,8 @@ class StepMoves:
         lost |= status == "paused" and node != entry.move.source
         lost |= bool(entry.harm or error.details.get("left_off") or error.details.get("killed"))
         # Other targets are only tried because of the first failure, unless this one has left the guest worse off.
-        if entry.error is None or lost or error.details.get("halted"):
+        is_decisive = lost or error.details.get("converged") is False
+        if entry.error is None or is_decisive or error.details.get("halted"):
             entry.error = error
         repeated = {why for why in entry.failed.values() if cause(why) == cause(error.message)}
         if (
@@ -343,7 +358,7 @@ class StepMoves:
             or error.details.get("retry") is False
             or not self.queue.targets(entry)
         ):
-            self._give_up(entry, error.message if lost else next(iter(entry.failed.values())))
+            self._give_up(entry, error.message if is_decisive else next(iter(entry.failed.values())))
 
     def _limit_harm(self, harmed: DrainMove) -> None:
         """Report a guest that has failed, and call off the live moves that are in the same danger."""
@@ -433,8 +448,9 @@ class StepMoves:
         targets = self._safe_targets(entry, guest, targets)
         if not targets:
             return None
+        going = [item.moving for item in self.followers.values()]
         try:
-            decision = self.gate.admit(guest, targets, [item.moving for item in self.followers.values()])
+            decision = self.gate.admit(guest, targets, going, alone=self.queue.second_attempts.includes(entry))
         except MustWait as obstacle:
             if entry.why != obstacle.what:
                 self.report.say(f"  {guest.label}  waits for {obstacle.what}")

@@ -137,6 +137,13 @@ def wait_for_partners(guest: Guest, placement: Placement, others: MovesInFlight)
         raise MustWait(partners, f"a placement rule keeps {guest.label} on the same node")
 
 
+def wait_for_free_links(guest: Guest, target: str, others: MovesInFlight) -> None:
+    """Raise :class:`MustWait` while others migrate guests from or to one of the two nodes of a move."""
+    migrations = [move for move in others.concerning((guest.node, target)) if not move.of_disks]
+    if migrations:
+        raise MustWait(migrations, f"{guest.label} needs the link to itself")
+
+
 def claim_of(moving: MoveHandle) -> Claim:
     """Return the claim of a guest's move. A VM with a proof counts as down until it has passed the proof."""
     return Claim(

@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -36,6 +37,7 @@ class MoveFollower(MoveObserver):
     expected: ExpectedEnd | None = None
     _proving: StepRunner | None = None
     _danger: str = ""
+    _mirror_cancelled: bool = False
 
     @property
     def over(self) -> bool:
@@ -79,6 +81,8 @@ class MoveFollower(MoveObserver):
             raise outcome.failed_move_error(self, verdict)
         if self._enforces_max_pause and self._exceeds_max_pause:
             self._cancel_for_pause()
+        if self._has_endless_mirror:
+            self._cancel_for_mirror()
         if self._danger and verdict.state is MoveState.GOING:
             self._cancel_for_danger()
         return verdict.state is MoveState.DONE
@@ -134,6 +138,29 @@ class MoveFollower(MoveObserver):
         else:
             moving.cancelled_at_ms = self.progress.allowed_pause_ms or 0
 
+    @property
+    def _has_endless_mirror(self) -> bool:
+        """Whether the move is to be cancelled now, because the copy of a disk will not end."""
+        if not self.cancels or self.landed or self._mirror_cancelled:
+            return False
+        return bool(self.progress.hopeless_disks)
+
+    def _cancel_for_mirror(self) -> None:
+        """Cancel the task. The next polls show its end.
+
+        :raises TaskFailed: the task may not be cancelled, and there is no point in waiting for it.
+        """
+        try:
+            tasks.cancel(self.session, Upid.parse(str(self.moving.task)))
+        except (MaybeSent, TransientError) as error:
+            log_ignored(error)
+            # The next poll asks again, if the log still shows the same.
+            self.read_at = -math.inf
+        except ApiError as error:
+            raise outcome.endless_mirror_error(self, error) from None
+        else:
+            self._mirror_cancelled = True
+
     def pause(self) -> float:
         """Return the seconds to wait before the next poll."""
         if self._proving is not None:
@@ -165,5 +192,7 @@ class MoveFollower(MoveObserver):
         elif self.waiting_for and not self.over:
             row["waiting_for"] = self.waiting_for
         if self.over:
-            row |= {"downtime_ms": self.progress.downtime_ms, "duration_s": outcome.move_duration_s(self)}
+            row["downtime_ms"] = self.progress.downtime_ms
+            row["throttled_s"] = self.progress.throttling.seconds
+            row["duration_s"] = outcome.move_duration_s(self)
         return [row]

@@ -23,6 +23,7 @@ from ..guest.find import read_guest_now
 from ..guest.full_pool import find_full_pool, target_storages_in_log
 from ..guest.halted import halted_by
 from ..locate import is_node_offline
+from .convergence import explain_cancellation, explain_hopeless_mirror
 from .leftovers import MoveLeftovers, find_move_leftovers
 from .observe import POLL, MoveObserver
 from .prepare import MoveDecision, add_unmoved_guest_details
@@ -59,6 +60,7 @@ def initial_result(decision: MoveDecision) -> dict[str, Any]:
         "task": moving.task if moving is not None else None,
         "duration_s": None,
         "downtime_ms": None,
+        "throttled_s": None,
         "bytes": None,
         "rate_bytes_s": None,
         "warnings": [],
@@ -100,6 +102,7 @@ def success_values(follower: MoveObserver) -> dict[str, Any]:
         "task": moving.task,
         "duration_s": took,
         "downtime_ms": follower.downtime_ms,
+        "throttled_s": progress.throttling.seconds,
         "bytes": carried,
         "ejected": dict(moving.discs),
         "rate_bytes_s": int(carried / took) if took else None,
@@ -130,12 +133,9 @@ def failed_move_error(follower: MoveObserver, verdict: MoveVerdict) -> MobilityE
     task = f" (task {moving.task})" if moving.task and not verdict.why and not verdict.taken_to else ""
     remedy = verdict.remedy or follower.remedy
     rest = f" {remedy}" if remedy else _busy_disk_advice(follower) or _explain_known_failure(follower)
-    if moving.cancelled_at_ms and not verdict.why:
-        why = (
-            f"it did not converge, and was cancelled when Proxmox VE raised the allowed pause to"
-            f" {moving.cancelled_at_ms} ms, above max_pause ({moving.max_pause_ms} ms)"
-        )
-        task, rest = "", " Move it when it is less busy or with more bandwidth, or raise max_pause."
+    cancellation = None if verdict.why or follower.called_off else explain_cancellation(follower)
+    if cancellation is not None:
+        why, rest = cancellation.why, f" {cancellation.advice}"
     if follower.called_off and not verdict.why:
         why, task, rest = f"it was cancelled, because {follower.called_off}", "", ""
     if verdict.hangs:
@@ -153,7 +153,9 @@ def failed_move_error(follower: MoveObserver, verdict: MoveVerdict) -> MobilityE
         facts["died"] = True
         if facts["status"] == "running":
             where += " It was started again, and has lost its memory."
-    if remedy or moving.cancelled_at_ms or verdict.final or "died" in facts:
+    elif cancellation is not None:
+        facts |= {"converged": False, "throttled_s": follower.progress.throttling.seconds}
+    if remedy or moving.cancelled_at_ms or cancellation or verdict.final or "died" in facts:
         # Another target would not help.
         facts["retry"] = False
     storages = target_storages_in_log(follower.lines)
@@ -167,6 +169,20 @@ def failed_move_error(follower: MoveObserver, verdict: MoveVerdict) -> MobilityE
         f"The move of {moving.label} to {moving.target} failed: {why.rstrip('.')}{task}. {where}{rest}",
         task=moving.task,
         log_tail=tasks.tail(follower.lines),
+        **facts,
+    )
+
+
+def endless_mirror_error(follower: MoveObserver, refusal: ApiError) -> TaskFailed:
+    """Return the error for a move whose disks do not catch up, and whose task could not be cancelled."""
+    moving = follower.moving
+    mirror = explain_hopeless_mirror(follower)
+    where, facts = _locate_guest(follower, over=False)
+    return TaskFailed(
+        f"The move of {moving.label} to {moving.target} failed: {mirror.why}, and it could not be cancelled"
+        f" (task {moving.task}). {refusal.message} {where} Stop the task on {moving.source}. {mirror.advice}",
+        task=moving.task,
+        retry=False,
         **facts,
     )
 

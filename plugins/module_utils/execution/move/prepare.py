@@ -311,6 +311,7 @@ def _choose_target(session: Session, request: MoveRequest, around: MoveContext, 
             following=_guests_going_to(name, around.following) & placement.partners(guest.vmid),
             homeward=around.judge.homes.get(guest.vmid) == name,
             terms=around.judge.terms,
+            max_pause=request.max_pause,
         )
         findings = [] if request.preflight == "skip" else list(judge_move(facts))
         if around.state is None and request.preflight != "skip":

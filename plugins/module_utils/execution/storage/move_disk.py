@@ -222,6 +222,7 @@ def _handle_timeout(mover: DiskMover) -> None:
     work, request, step = mover.work, mover.work.request, mover.work.step
     task = step.task if step is not None else None
     end = f"; {'the move in progress continues' if task else 'no other move is started'}. Run this again to resume."
+    lag = _describe_lag(mover)
     refused = ""
     if request.on_timeout == "cancel" and work.phase == "move" and step is not None and task and not step.adopted:
         refused = _cancel(mover, task)
@@ -236,10 +237,20 @@ def _handle_timeout(mover: DiskMover) -> None:
             return
         task, end = None, f". {work.guest.label} runs again. Run this again to resume."
     raise TimedOut(
-        f"Moving disks of {work.guest.label} to {request.storage} did not end within {request.timeout:g} s{end}"
+        f"Moving disks of {work.guest.label} to {request.storage} did not end within {request.timeout:g} s{end}{lag}"
         f"{_describe_disk_locations(mover)}{refused}{disk_outcome.describe_stopped_guests([work])}",
         task=task,
         **disk_outcome.failure_details(work),
+    )
+
+
+def _describe_lag(mover: DiskMover) -> str:
+    """Return sentences about a copy that does not catch up; empty if it does."""
+    if not mover.progress.lagging_disks:
+        return ""
+    return (
+        f" The copy of {', '.join(mover.progress.lagging_disks)} does not catch up with the VM's writes. Move the disk"
+        " when the VM writes less or is shut down, or with more bandwidth."
     )
 
 

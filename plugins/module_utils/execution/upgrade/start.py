@@ -37,6 +37,7 @@ from ...work.stores import FileStore
 from ...work.user_cfg import MONITOR
 from ..guest.debts import review
 from ..locate import find_node
+from ..move.pause_limit import require_pauses_within_limit
 from ..node.ready import NODE_CHECKS
 from ..packages import major
 from ..packages.apt import Apt
@@ -295,6 +296,8 @@ def _make_plan(
         raise Blocked(
             f"The plan cannot be carried out: {plan_refusal_message(new_plan)}", problems=list(new_plan.problems)
         )
+    max_pause = task.request.options.get("max_pause") or 0.0
+    require_pauses_within_limit(state, new_plan.moves, max_pause, policy.judge.accept)
     refuse_late_failures(task, new_plan, state)
     return new_plan
 

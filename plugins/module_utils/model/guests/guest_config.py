@@ -236,6 +236,7 @@ class GuestConfig:
     :ivar controller: whether the machine that read this configuration seems to be this guest.
     :ivar pending_disks: the volumes that only pending changes refer to.
     :ivar migrate_speed: the guest's own limit for migrations in MiB/s; 0 for no limit.
+    :ivar migrate_downtime: the seconds for which a live migration may pause the VM at first; None if it is not set.
     :ivar used: bytes that disks take on their storage, without snapshots, by key; only where that was read.
     :ivar listed_sizes: bytes of disks according to their storage, by key; only where a target might round them up.
     :ivar next_start: the configuration that the guest will have at its next start; None if it has no pending changes.
@@ -303,6 +304,7 @@ class GuestConfig:
     pending_keys: tuple[str, ...] = ()
     pending_removals: tuple[str, ...] = ()
     absent_files: tuple[VolumeId, ...] = ()
+    migrate_downtime: float | None = None
 
     @property
     def identity(self) -> Identity:

@@ -72,6 +72,8 @@ class MoveFacts:
     :ivar following: guests that are kept together with this one, and that the same work will bring to the target.
     :ivar eject: whether discs that the target lacks are taken out first.
     :ivar homeward: whether the target is the node from which the same work has taken the guest.
+    :ivar max_pause: the user's limit for the pause of a live move in seconds; 0 for none. Planners leave it out, so
+        that no VM restarts to be spared a pause.
     """
 
     guest: Guest
@@ -94,6 +96,7 @@ class MoveFacts:
     eject: bool = False
     homeward: bool = False
     terms: ShutdownTerms = field(default_factory=ShutdownTerms)
+    max_pause: float = 0.0
 
     @classmethod
     def for_start(cls, shutdown: GuestShutdown, node: Node) -> MoveFacts:
