@@ -116,6 +116,15 @@ def test_a_guest_returns_to_a_home_that_was_fuller_than_the_headroom():
     assert set(places(lab).values()) == {"pve1"}
 
 
+@pytest.mark.parametrize(("used", "is_refused"), [(50, True), (20, False)])
+def test_maintenance_mode_gets_no_guest_that_ha_might_send_to_a_full_node(used, is_refused):
+    rule = {"type": "node-affinity", "resources": ["vm:100"], "nodes": "pve1"}
+    guests = {100: vm(24, ha=True), 200: vm(used, node="pve2")}
+    lab = start(guests, {"cpu": "xeon-gold-6148"}, ha={"settled": True, "rules": {"prefer": rule}})
+    result = task(lab, "drain", node="pve1", maintenance=True, check=True)
+    assert ("pve2, which lacks the memory" in result.get("msg", "")) == is_refused
+
+
 # ---------------------------------------------------------------- who stays up
 
 SERVICES = {vmid: vm(4, ha=True) for vmid in range(101, 106)}

@@ -98,7 +98,7 @@ def restart_downtime_ms(lines: list[str]) -> int | None:
     down = next((stamp for stamp, text in stamped if text.startswith("shutdown CT")), None)
     if down is None or not any(text.startswith("start container on target") for _stamp, text in stamped):
         return None
-    took = datetime.fromisoformat(stamped[-1][0].strip()) - datetime.fromisoformat(down.strip())
+    took = stamped[-1][0] - down
     # The log has local times, which may be set back meanwhile.
     return int(took.total_seconds() * 1000) if took.total_seconds() >= 0 else None
 
@@ -107,14 +107,19 @@ def container_shutdown_s(lines: list[str]) -> int | None:
     """Return the seconds in which a container has shut down for its migration; None if the log has no shutdown."""
     for (began, text), (ended, _next) in pairwise(_stamped_lines(lines)):
         if text.startswith("shutdown CT"):
-            took = datetime.fromisoformat(ended.strip()) - datetime.fromisoformat(began.strip())
-            return max(0, int(took.total_seconds()))
+            return max(0, int((ended - began).total_seconds()))
     return None
 
 
-def _stamped_lines(lines: list[str]) -> list[tuple[str, str]]:
+def _stamped_lines(lines: list[str]) -> list[tuple[datetime, str]]:
     """Return the time and the text of each line that has a time."""
-    return [(stamp[0], strip_timestamp(line)) for line in lines if (stamp := _STAMP.match(line))]
+    return [(stamp, strip_timestamp(line)) for line in lines if (stamp := parse_timestamp(line))]
+
+
+def parse_timestamp(line: str) -> datetime | None:
+    """Return the local time at the start of a line; None if it has none."""
+    stamp = _STAMP.match(line)
+    return datetime.fromisoformat(stamp[0].strip()) if stamp else None
 
 
 def strip_timestamp(line: str) -> str:

@@ -150,6 +150,12 @@ class HaMoves:
         for follower in self._group.items.values():
             follower.call_off(why)
 
+    def call_off_hopeless(self) -> None:
+        """Cancel HA's next attempt at the live moves that keep failing. It might never end."""
+        for sid, follower in self._group.items.items():
+            if self.moves[sid].hopeless:
+                follower.call_off("its earlier attempts have failed")
+
     def _follow(self, service: Service) -> None:
         """Start to follow a new attempt of the HA manager to move a service."""
         move = self.moves.get(service.sid) or self._new_move(service)

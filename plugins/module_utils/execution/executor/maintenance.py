@@ -124,6 +124,7 @@ def _give_up(session: Session, request: MaintenanceRequest, host: Host | None, m
         return f"It keeps trying, because maintenance mode could not be switched back: {error.message}"
     if moves.dead:
         moves.call_off("live moves kill VMs")
+    moves.call_off_hopeless()
     if not _await_switch_back(session, back, host, moves):
         state = "active" if back.active else "inactive"
         return f"It may keep trying, because it has not switched maintenance mode back. Set state: {state} for {node}."

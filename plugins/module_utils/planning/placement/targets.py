@@ -499,7 +499,7 @@ class TargetSearch:
     def _may_ha_choose(self, unit: tuple[Guest, ...], nodes: list[Node], why: TargetRefusals) -> bool:
         """Return whether every node that the HA manager might choose is safe for the guests.
 
-        The manager knows nothing of replicas and releases (docs/proxmox-ve.md §7.9, §8).
+        The manager knows nothing of replicas, releases and memory (docs/proxmox-ve.md §7.9, §8).
         """
         ha_choices = self.staying.intersection(
             *(self.affinity.stable_nodes(guest.vmid, self.staying) for guest in unit)
@@ -511,6 +511,11 @@ class TargetSearch:
             replicas = self.state.replicas_of(guest)
             if replicas and not ha_choices <= replicas:
                 why.note_ha_chooses_target(nodes, "it might choose a node without a replica")
+                return False
+        ledger = replace(self.ledger, relaxed=True)
+        for name in sorted(ha_choices):
+            if not ledger.fits(name, ResourceNeed.memory_of(guest for guest in unit if guest.node != name)):
+                why.note_ha_chooses_target(nodes, f"it might choose {name}, which lacks the memory")
                 return False
         return True
 
