@@ -139,3 +139,17 @@ def test_the_node_reboots_and_its_servers_come_back_without_the_controller(clust
     boot, before = judge.boot_id(node), judge.guests()
     user.run(command)
     assert (judge.boot_id(node), judge.guests()) == (boot, before)
+
+
+@pytest.mark.covers("evacuate_node")
+def test_a_server_stays_by_choice_and_the_next_plan_knows_its_shutdown(stage, node, user):
+    slow = 9188
+    stage.start(create_restarting(stage, slow, SLOW_S))
+    grant_for_pinned_auto(user, "evacuate_node")
+    user.run(f"evacuate_node -e node={node} -e stay=names=restarting")
+    assert node_of(stage, slow) == node and not is_running(stage, slow)
+    user.run(f"evacuate_node -e node={node} -e state=returned")
+    assert is_back_from_a_clean_shutdown(stage, slow)
+
+    plan = " ".join(user.run(f"evacuate_node -e node={node} -e pinned=auto --check").split())
+    assert f"assumed for the boot of {slow}" in plan and "Peak memory" in plan
