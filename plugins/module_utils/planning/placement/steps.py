@@ -4,6 +4,8 @@
 
 from __future__ import annotations
 
+import math
+from bisect import bisect
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import chain
@@ -24,6 +26,8 @@ _HA_LEAD = 2 / 3
 """The share of the HA manager's overhead that comes before the copying: it takes most of its time to begin."""
 _ALONE_S = 5.0
 """Seconds of copying from which a guest that is off meanwhile does not share the link."""
+_CROWDED = 0.8
+"""The share of a node's memory from which the order of its arrivals and departures is kept."""
 LAST = 8
 """How many of the shortest moves are kept for the end, the shortest last, so that all slots are used until then."""
 
@@ -107,6 +111,25 @@ def _needs_link(item: PlacedGuest, estimate: Estimate) -> bool:
     return restarts and estimate.bytes > _ALONE_S * estimate.rate
 
 
+def _departures_to_await(began: Sequence[PlacedGuest], slots: Mapping[int, tuple[float, float]]) -> dict[int, set[int]]:
+    """Return for each guest that goes to a crowded node the guest that has left it last by then, by VMID.
+
+    If it came sooner than that, the node would get fuller than the plan shows.
+    """
+    leaving = group_by_key((item.guest.node, item.guest.vmid) for item in began)
+    found = {}
+    for target, arrivals in group_by_key((item.target, item) for item in began if item.target in leaving).items():
+        facts = arrivals[0].judged.facts
+        memory = facts.state.memory_of(facts.target)
+        if memory.needed + sum(item.guest.memory_in_use for item in arrivals) < _CROWDED * memory.total:
+            continue
+        ends = sorted((slots[vmid][1], vmid) for vmid in leaving[target])
+        for item in arrivals:
+            if count := bisect(ends, (slots[item.guest.vmid][0], math.inf)):
+                found[item.guest.vmid] = {ends[count - 1][1]}
+    return found
+
+
 def schedule_moves(
     placed: Iterable[PlacedGuest],
     rates: Rates,
@@ -142,6 +165,7 @@ def schedule_moves(
     began.sort(key=lambda item: slots[item.guest.vmid][0])
     ids = {item.guest.vmid: number for number, item in enumerate(began, first)}
     explained: set[str] = set()
+    departed = _departures_to_await(began, slots)
 
     def move(item: PlacedGuest) -> Move:
         """Return the plan's entry for one scheduled guest."""
@@ -168,7 +192,7 @@ def schedule_moves(
             bytes=estimates[guest.vmid].bytes,
             seconds=round(ends - begins, 3),
             start=begins,
-            after=tuple(sorted(ids[vmid] for vmid in item.after if vmid in ids)),
+            after=tuple(sorted(ids[vmid] for vmid in {*item.after, *departed.get(guest.vmid, ())} if vmid in ids)),
             replica=item.replica,
             sync=item.replica and item.how is How.REQUEST,
             ha=facts.managed,
