@@ -87,6 +87,12 @@ def test_a_node_that_is_full_of_its_zfs_cache_has_room(name, release):
     assert places(lab)[100] == "pve2"
 
 
+def test_a_cache_that_is_only_assumed_is_named_with_the_worst_figure():
+    lab = cluster(PAIR, storages=STORAGES, memory_used="20G", release=8.4, upgrade=None)
+    findings = succeeds(lab, "migrate", **MOVES["migrate"], check=True)["findings"]
+    assert any(found["id"] == "memory" and "up to 106 %" in found["message"] for found in findings)
+
+
 def test_a_reported_cache_does_not_hide_what_else_the_node_needs():
     lab = cluster(PAIR, storages=STORAGES, zfs_cache="4G", memory_used="20G")
     assert task(lab, "migrate", **MOVES["migrate"], **TOKEN)["failed"]
@@ -116,10 +122,10 @@ def test_a_guest_returns_to_a_home_that_was_fuller_than_the_headroom():
     assert set(places(lab).values()) == {"pve1"}
 
 
-@pytest.mark.parametrize(("used", "is_refused"), [(50, True), (20, False)])
+@pytest.mark.parametrize(("used", "is_refused"), [(55, True), (45, True), (20, False)])
 def test_maintenance_mode_gets_no_guest_that_ha_might_send_to_a_full_node(used, is_refused):
-    rule = {"type": "node-affinity", "resources": ["vm:100"], "nodes": "pve1"}
-    guests = {100: vm(24, ha=True), 200: vm(used, node="pve2")}
+    rule = {"type": "node-affinity", "resources": ["vm:100", "vm:101"], "nodes": "pve1"}
+    guests = {100: vm(12, ha=True), 101: vm(12, ha=True), 200: vm(used, node="pve2")}
     lab = start(guests, {"cpu": "xeon-gold-6148"}, ha={"settled": True, "rules": {"prefer": rule}})
     result = task(lab, "drain", node="pve1", maintenance=True, check=True)
     assert ("pve2, which lacks the memory" in result.get("msg", "")) == is_refused
@@ -198,6 +204,22 @@ def test_an_upgrade_reboots_them_with_their_nodes(stay):
     assert places(lab) == {100: "pve1", 301: "pve1", 302: "pve2"}
     assert [vmid for vmid in WORKERS if tasks(lab, "qmigrate", vmid)] == [100]
     assert all(row["outage_s"] < 200 for node in job.report["nodes"] for row in node["stopped"])
+
+
+def test_the_plan_counts_the_installation_for_a_stayer_that_maintenance_mode_would_move():
+    rule = {"type": "node-affinity", "resources": ["vm:100"], "nodes": "pve1"}
+    guests = {100: vm(1, ha=True), 301: vm(1, ha=True), 302: vm(1)}
+    lab = start(guests, ha={"settled": True, "rules": {"prefer": rule}})
+    with scratch():
+        managed, plain = upgrade(lab, check=True, nodes=["pve1"], stay="301,302").planned.stays
+    assert managed.downtime - plain.downtime == 180
+
+
+def test_a_busy_disk_gets_its_time_while_another_disk_of_the_vm_takes_the_link():
+    busy = {"storage": "local-lvm", "size": "4G", "write_rate": "70M"}
+    lab = start({100: {"scsi0": "local-lvm:40G", "scsi1": busy}}, {"link_speed": "1Gbit"})
+    succeeds(lab, "drain", node="pve1")
+    assert len(tasks(lab, "qmigrate", 100)) == 1
 
 
 def test_a_resumed_upgrade_remembers_stay():

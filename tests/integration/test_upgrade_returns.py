@@ -22,7 +22,7 @@ def left_by_an_upgrade(start, *guests, ha=None, kind="vm"):
     """Return an upgraded lab with nodes of 32 GiB, and the homes. Each guest is its node, its home and its GiB."""
     rows, homes, note = {}, {}, {}
     for vmid, (node, home, size) in enumerate(guests, 100):
-        rows[vmid] = VM | {"node": node, "type": kind, "memory": f"{size}G", "ha": bool(ha)}
+        rows[vmid] = VM | {"node": node, "type": kind, "memory": f"{size}G", "memory_used": f"{size}G", "ha": bool(ha)}
         homes[vmid] = home
         if node != home:
             note.setdefault(home, {}).setdefault(node, []).append(vmid)

@@ -55,14 +55,20 @@ class MirrorTrend:
     last_review: MirrorSample
     latest: MirrorSample
     is_hopeless: bool = False
+    was_ready: bool = False
 
     @classmethod
     def starting_with(cls, sample: MirrorSample) -> MirrorTrend:
         return cls(first=sample, last_gain=sample, last_review=sample, latest=sample)
 
+    def judge_from_now(self) -> None:
+        """Forget that the mirror has lagged, because it has more of the link from now on."""
+        self.last_gain, self.is_hopeless = self.latest, False
+
     def add(self, sample: MirrorSample) -> None:
         """Take the next sample into account."""
         self.latest = sample
+        self.was_ready |= sample.ready
         if sample.ready or sample.backlog < self.last_gain.backlog * (1 - _GAIN):
             self.last_gain = sample
             self.is_hopeless = False

@@ -104,8 +104,14 @@ class Progress:
 
     @property
     def hopeless_disks(self) -> list[str]:
-        """The drives whose copy has lagged for so long that it will not end."""
-        return [drive for drive, trend in self._running_mirrors.items() if trend.is_hopeless]
+        """The drives whose copy has lagged for so long that it will not end.
+
+        None is while another disk of the VM is still on its way, because that takes a part of the link.
+        """
+        mirrors = self._running_mirrors
+        if any(not (trend.latest.ready or trend.lags) for trend in mirrors.values()):
+            return []
+        return [drive for drive, trend in mirrors.items() if trend.is_hopeless]
 
     @property
     def _running_mirrors(self) -> dict[str, MirrorTrend]:
@@ -210,6 +216,9 @@ class Progress:
         seconds = parse_seconds(duration.strip()) if duration else 0.0
         sample = MirrorSample(seconds, total=_parse_bytes(size), percent=float(percent), ready=bool(ready))
         if drive in self.mirrors:
+            if sample.ready and not self.mirrors[drive].was_ready:
+                for trend in self.mirrors.values():
+                    trend.judge_from_now()
             self.mirrors[drive].add(sample)
         else:
             self.mirrors[drive] = MirrorTrend.starting_with(sample)

@@ -67,6 +67,18 @@ def check_memory(move: MoveFacts) -> Iterator[Finding]:
             **evidence,
         ).unsure("guests may share pages, and the node may have swap")
         return
+    facts = move.state.facts(target.name)
+    if facts is not None and facts.assumed_cache > after.left:
+        yield MEMORY.found(
+            f"with {guest.label}, up to {after.percent(after.needed + facts.assumed_cache)} % of the memory of"
+            f" {target.name} would be in use, unless {format_size(facts.assumed_cache)} there are its ZFS cache, which"
+            " it does not report",
+            severity=Severity.WARN,
+            promised=present.least,
+            used=present.used,
+            **evidence,
+        )
+        return
     if max(present.least, present.used) + need.memory > target.maxmem:
         # Assigning more than there is does no harm as long as it is not used.
         assigned = after.percent(after.guests.memory)

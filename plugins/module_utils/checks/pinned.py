@@ -22,12 +22,12 @@ STAY = "stay"
 """The ID of the planner's reason for a guest that the option ``stay`` selects."""
 
 
-def chosen_to_stay(guest: Guest, unit: Sequence[Guest]) -> Finding:
+def chosen_to_stay(guest: Guest, *, with_partners: bool) -> Finding:
     """Return why a guest does not migrate that ``stay`` selects.
 
-    :param unit: the guests that an HA rule keeps together with it, itself included.
+    :param with_partners: whether an HA rule keeps it together with guests that are not selected.
     """
-    if len(unit) == 1:
+    if not with_partners:
         return block(STAY, "stay selects it", "take it out of stay")
     return block(STAY, f"stay selects {guest.label}, and an HA rule keeps them together", "add it to stay")
 

@@ -35,6 +35,7 @@ class DrainRequest:
     :ivar accepts_failed_guests: whether a guest that fails after its move is only a warning.
     :ivar tried_qemu: what earlier drains of the same upgrade have shown about live moves to QEMU versions.
     :ivar stops_later: whether guests that stay run on, because the caller shuts them down just before a restart.
+    :ivar is_reported: whether a report is written, for which the drain has to see the end of each of its migrations.
     """
 
     node: str
@@ -56,6 +57,7 @@ class DrainRequest:
     safeguards: Safeguards = field(default_factory=Safeguards)
     tried_qemu: TriedQemu = field(default_factory=TriedQemu)
     stops_later: bool = False
+    is_reported: bool = False
 
     def step_of(self, plan: Plan) -> Step:
         """Return the step of a plan that this request selects, by its number or by its node.
@@ -124,6 +126,7 @@ def from_options(options: Mapping[str, Any]) -> DrainRequest:
         safeguards=Safeguards.from_options(options, given.get("hooks", ())),
         journal=Path(given["journal"]) if "journal" in given else None,
         nodes=(),
+        is_reported=bool(given.get("report")),
         exclude=tuple(map(str, given.get("exclude", ()))),
         order=tuple(given.get("order", ())),
     )

@@ -83,7 +83,7 @@ class DrainStep:
         )
         self.handover = Handover(state, view, request.move, trial=self.moves.trial)
         if self.moves.maintenance_follows:
-            self.moves.queue.joins_maintenance = lambda: self.handover.is_expected
+            self.moves.queue.joins_maintenance = lambda: self.handover.is_expected and not request.is_reported
         self.moves.resume()
         self.resumed = state.journal.events[-1]["event"] == "resume"
         self.arrivals = Arrivals(view, state.nodes, 0.0 if self.resumed else self.started + CORDON_LAG_S)
@@ -125,7 +125,7 @@ class DrainStep:
 
     def _hand_over_to_maintenance_mode(self) -> None:
         """Leave the last HA migrations to the task that turns on maintenance mode, so that all run in one wave."""
-        entries = self.handover.due() if self.moves.maintenance_follows else []
+        entries = self.handover.due() if self.moves.maintenance_follows and not self.request.is_reported else []
         if not entries or not self.arrivals.settled():
             return
         for entry in entries:

@@ -40,10 +40,12 @@ def with_own_memory(
     def complete(facts: NodeFacts) -> None:
         total = facts.memory_total or 0
         beside_guests = (facts.memory_used or 0) - by_guests[facts.name]
-        if beside_guests > _MUCH * total:
+        is_much = beside_guests > _MUCH * total
+        if is_much:
             facts = replace(facts, zfs_cache=_read_zfs_cache(reader, facts))
         own = own_need(facts, storages, total=total, beside_guests=beside_guests)
-        found[facts.name] = replace(facts, memory_own=own)
+        assumed = beside_guests - own if is_much and facts.zfs_cache is None else 0
+        found[facts.name] = replace(facts, memory_own=own, assumed_cache=assumed)
 
     reader.each(partial(complete, facts) for facts in nodes if facts.memory_total)
     return tuple(found.values())

@@ -58,7 +58,8 @@ class NodeFacts:
     told from what the local HA resource managers wrote last. ``machines`` are those that QEMU there can start.
     ``links`` are corosync's addresses of the node, link 0 first. ``updates`` are the versions that ``packages`` and the
     kernel can be upgraded to. ``network`` says how far ``interfaces`` can be trusted. ``memory_own`` is what the
-    node needs for itself, and ``zfs_cache`` is only read where that is much; see :mod:`memory`.
+    node needs for itself, and ``zfs_cache`` is only read where that is much. ``assumed_cache`` is left
+    out of the former without proof; see :mod:`memory`.
     """
 
     name: NodeName
@@ -73,6 +74,7 @@ class NodeFacts:
     memory_free: int | None = None
     memory_own: int | None = None
     zfs_cache: int | None = None
+    assumed_cache: int = 0
     swap_total: int | None = None
     uptime: int | None = None
     clock_offset: float | None = None

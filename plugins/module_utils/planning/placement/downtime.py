@@ -65,14 +65,18 @@ def slowest_shutdown_s(state: ClusterState, guests: Sequence[Guest]) -> float:
     return max((power_times(state, guest).shutdown_s for guest in guests), default=0.0)
 
 
-def with_downtimes(state: ClusterState, stays: Sequence[Stay], absence_s: float) -> list[Stay]:
-    """Return the stays of one node, with the times of the guests that are shut down for its reboot."""
+def with_downtimes(state: ClusterState, stays: Sequence[Stay], absence_s: float, ha_early_s: float) -> list[Stay]:
+    """Return the stays of one node, with the times of the guests that are shut down for its reboot.
+
+    :param ha_early_s: how much sooner the HA-managed ones are shut down.
+    """
     guests = {stay.guest: state.guest(stay.guest) for stay in stays if stay.fate is Fate.STOP}
     outage = absence_s + slowest_shutdown_s(state, [guest for guest in guests.values() if guest is not None])
     found = []
     for stay in stays:
         if guest := guests.get(stay.guest):
             times = power_times(state, guest)
-            stay = replace(stay, outage=outage, downtime=outage + times.boot_s, assumed=times.assumed)
+            off_s = outage + (ha_early_s if state.managed(guest) else 0.0)
+            stay = replace(stay, outage=off_s, downtime=off_s + times.boot_s, assumed=times.assumed)
         found.append(stay)
     return found

@@ -197,7 +197,7 @@ class TargetSearch:
     def place_unit(self, unit: tuple[Guest, ...]) -> None:
         """Place a group of guests, making room or splitting it if needed, or else record why it stays."""
         if chosen := [guest for guest in unit if guest.vmid in self.policy.staying]:
-            self.hold(unit, chosen_to_stay(chosen[0], unit))
+            self.hold(unit, chosen_to_stay(chosen[0], with_partners=len(chosen) < len(unit)))
             return
         hindrance = self._place_by_least_means(unit)
         if hindrance is None:
@@ -513,8 +513,11 @@ class TargetSearch:
                 why.note_ha_chooses_target(nodes, "it might choose a node without a replica")
                 return False
         ledger = replace(self.ledger, relaxed=True)
+        left_to_ha = [item for item in self.placed.values() if item.how is How.MAINTENANCE]
         for name in sorted(ha_choices):
-            if not ledger.fits(name, ResourceNeed.memory_of(guest for guest in unit if guest.node != name)):
+            others = (item.guest for item in left_to_ha if item.target != name)
+            along = [guest for guest in others if name in self.affinity.stable_nodes(guest.vmid, self.staying)]
+            if not ledger.fits(name, ResourceNeed.memory_of(guest for guest in (*unit, *along) if guest.node != name)):
                 why.note_ha_chooses_target(nodes, f"it might choose {name}, which lacks the memory")
                 return False
         return True

@@ -53,6 +53,9 @@ def reason_to_stay(
             return None
         why = "this run depends on it, and it cannot migrate live, so it reboots with its node"
         return block(STAYING_IS_SHORTER, why, "use a VM that can migrate live")
+    if facts.managed and guest.node in by_maintenance:
+        # It would be off during the installation too.
+        return None
     home = policy.judge.homes.get(guest.vmid, guest.node)
     has_to_return = policy.returning or guest.vmid in policy.judge.placement.home
     if has_to_return and item.target == home:

@@ -281,10 +281,14 @@ class UpgradeSimulation:
         """Add the moves, upgrades and returns of one round, or skip its node if a guest cannot leave."""
         numbers = {node: number for number, node in enumerate(placing.sources, len(self.steps) + 1)}
         choose_stayers(placing)
+        by_maintenance = {item.guest.node for item in placing.placed.values() if item.how is How.MAINTENANCE}
         held: list[Stay] = []
         for node, number in numbers.items():
             of_node = [stay_of(item, number, self.policy) for item in placing.held.values() if item.guest.node == node]
-            held += with_downtimes(self.state, of_node, placing.policy.absences.get(node, 0.0))
+            # Maintenance mode would move the HA-managed guests that stay, so they are off from the drain on.
+            is_early = node in by_maintenance and self.policy.stops_late and self.policy.installs_packages_on(node)
+            early_s = self.policy.install if is_early and not self.policy.is_major(node, self.known[node]) else 0.0
+            held += with_downtimes(self.state, of_node, placing.policy.absences.get(node, 0.0), early_s)
             self.stays += placing.stays(number, node)
         leaving = {item.guest.vmid for item in placing.held.values() if placing.has_to_leave(item.guest)}
         holding = [item for item in held if item.fate is Fate.HOLDS and item.guest in leaving]
