@@ -206,8 +206,7 @@ def partner_with_device() -> Lab:
 @pytest.mark.parametrize(
     ("make", "module", "accept"),
     [
-        (crowded, "drain", ["no-memory"]),
-        (lambda: crowded("35G"), "drain", ["memory", "no-memory"]),
+        (lambda: crowded("35G"), "drain", ["memory"]),
         (lambda: crowded("35G"), "migrate", ["memory"]),
         (thin_disk, "drain", ["no-storage"]),
         (with_device, "migrate", ["container-device"]),
@@ -245,7 +244,11 @@ def inactive_storage_and_a_gpu() -> Lab:
 
 @pytest.mark.parametrize(
     ("make", "cure"),
-    [(inactive_storage, "pvesm status"), (inactive_storage_and_a_gpu, "pvesm status"), (crowded, "accept=no-memory")],
+    [
+        (inactive_storage, "pvesm status"),
+        (inactive_storage_and_a_gpu, "pvesm status"),
+        (lambda: crowded("35G"), "accept=memory"),
+    ],
 )
 def test_no_shutdown_is_offered_for_a_cause_in_the_cluster(make: Any, cure: str) -> None:
     lab = make()

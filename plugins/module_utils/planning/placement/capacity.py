@@ -22,8 +22,11 @@ from ...model.state import ClusterState
 
 NO_MEMORY = "no-memory"
 NO_STORAGE = "no-storage"
-OVERCOMMITS = frozenset({MEMORY.id, NO_STORAGE})
-"""The IDs with which a user accepts that a plan promises more than a node has."""
+OVERCOMMITS = frozenset({MEMORY.id, NO_MEMORY, NO_STORAGE})
+"""The IDs with which a user accepts that a plan promises more than a node has.
+
+``no-memory`` only allows to assign more than there is, which needs no consent any more.
+"""
 
 
 @dataclass(frozen=True, slots=True)
