@@ -61,7 +61,7 @@ class ResourceNeed:
             unused += need.unused
             disks.update(need.disks)
             devices.update(need.devices)
-        return cls(memory, disks, devices, unused)
+        return cls(memory, disks, devices=devices, unused=unused)
 
     @classmethod
     def to_start(cls, guest: Guest, config: GuestConfig | None) -> ResourceNeed:

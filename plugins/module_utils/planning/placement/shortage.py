@@ -19,7 +19,7 @@ _REPACKED = 40
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Claim:
+class RoomClaim:
     """Guests that leave a node together, or stay together.
 
     :ivar size: the bytes of memory that they use.
@@ -40,7 +40,7 @@ class Claim:
     shutdown_s: float
 
 
-class Loss(NamedTuple):
+class ChoiceCost(NamedTuple):
     """What a choice costs. Less is better, and an earlier field outweighs all later ones.
 
     :ivar over_budget: the number of guests that are down beyond what ``max_down`` allows.
@@ -52,11 +52,13 @@ class Loss(NamedTuple):
     seconds: int
 
 
-Shares = dict[Claim, str]
+Shares = dict[RoomClaim, str]
 """The target of each claim that gets one."""
 
 
-def loss_of(claims: Collection[Claim], moving: Collection[Claim], budgets: Sequence[DisruptionBudget]) -> Loss:
+def cost_of(
+    claims: Collection[RoomClaim], moving: Collection[RoomClaim], budgets: Sequence[DisruptionBudget]
+) -> ChoiceCost:
     """Return what it costs if only these of the claims get a target."""
     staying = [claim for claim in claims if claim not in moving]
     slowest = Counter[str]()
@@ -64,15 +66,15 @@ def loss_of(claims: Collection[Claim], moving: Collection[Claim], budgets: Seque
         slowest[claim.node] = max(slowest[claim.node], round(claim.shutdown_s))
     down = {vmid for claim in staying for vmid in claim.vmids}
     seconds = sum(claim.staying_s + len(claim.vmids) * slowest[claim.node] for claim in staying)
-    return Loss(
+    return ChoiceCost(
         sum(max(0, len(budget.members.keys() & down | budget.down) - budget.limit) for budget in budgets),
         sum(claim.managed for claim in staying if not claim.moving_s),
         round(seconds + sum(claim.moving_s for claim in moving)),
     )
 
 
-def share_memory(claims: Sequence[Claim], room: Mapping[str, int], budgets: Sequence[DisruptionBudget]) -> Shares:
-    """Return the shares with the least loss that were found.
+def share_memory(claims: Sequence[RoomClaim], room: Mapping[str, int], budgets: Sequence[DisruptionBudget]) -> Shares:
+    """Return the shares with the least cost that were found.
 
     Claims are admitted in an order, as long as they fit. That order is improved by one claim at a time.
 
@@ -80,23 +82,23 @@ def share_memory(claims: Sequence[Claim], room: Mapping[str, int], budgets: Sequ
     """
     protected = {vmid for budget in budgets for vmid in budget.members}
 
-    def worth(claim: Claim) -> tuple[bool, bool, float]:
+    def worth(claim: RoomClaim) -> tuple[bool, bool, float]:
         saved_s = claim.staying_s + claim.shutdown_s - claim.moving_s
         return not protected.isdisjoint(claim.vmids), bool(claim.managed and not claim.moving_s), saved_s / claim.size
 
-    def loss(order: Sequence[Claim]) -> Loss:
-        return loss_of(claims, _admit(order, room), budgets)
+    def cost(order: Sequence[RoomClaim]) -> ChoiceCost:
+        return cost_of(claims, _admit(order, room), budgets)
 
     best = sorted((claim for claim in claims if claim.targets), key=worth, reverse=True)
     for _round in range(_ROUNDS):
-        better = min([best, *_variations(best)], key=loss)
+        better = min([best, *_variations(best)], key=cost)
         if better is best:
             break
         best = better
     return _admit(best, room)
 
 
-def _variations(order: list[Claim]) -> Iterator[list[Claim]]:
+def _variations(order: list[RoomClaim]) -> Iterator[list[RoomClaim]]:
     """Yield the orders in which one of the last claims comes first, or one of the largest comes last."""
     for chosen in order[-_VARIED:]:
         yield [chosen, *(claim for claim in order if claim is not chosen)]
@@ -104,7 +106,7 @@ def _variations(order: list[Claim]) -> Iterator[list[Claim]]:
         yield [*(claim for claim in order if claim is not chosen), chosen]
 
 
-def _admit(order: Sequence[Claim], room: Mapping[str, int]) -> Shares:
+def _admit(order: Sequence[RoomClaim], room: Mapping[str, int]) -> Shares:
     """Give targets to the claims in this order, as far as all that were admitted fit."""
     shares: Shares = {}
     left = dict(room)
@@ -117,7 +119,7 @@ def _admit(order: Sequence[Claim], room: Mapping[str, int]) -> Shares:
     return shares
 
 
-def _pack(claims: Sequence[Claim], room: Mapping[str, int]) -> tuple[Shares, dict[str, int]] | None:
+def _pack(claims: Sequence[RoomClaim], room: Mapping[str, int]) -> tuple[Shares, dict[str, int]] | None:
     """Put each claim where it fits most tightly, and return the shares and what is left; None if one does not fit."""
     shares: Shares = {}
     left = dict(room)

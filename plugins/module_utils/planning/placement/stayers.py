@@ -16,7 +16,7 @@ from .estimate import Rates
 from .placed import PlacedGuest
 from .plan import How
 from .policy import Pinned
-from .shortage import Claim, Loss, Shares, loss_of, share_memory
+from .shortage import ChoiceCost, RoomClaim, Shares, cost_of, share_memory
 from .targets import TargetSearch
 from .ways import reason_to_stay, restart_downtime_s
 
@@ -70,7 +70,7 @@ def _give_room_to_those_that_matter(search: TargetSearch, budgets: Sequence[Disr
     if not any(item.why.room and is_running(item.guest) for item in search.held.values()):
         return False
     claims = _claims(search)
-    before = _loss(search, claims, budgets)
+    before = _cost(search, claims, budgets)
     movable = [search.placed[claim.vmids[0]] for claim in claims if claim.vmids[0] in search.placed]
     ledger = search.ledger.copy()
     ledger.relaxed = True
@@ -78,17 +78,17 @@ def _give_room_to_those_that_matter(search: TargetSearch, budgets: Sequence[Disr
         ledger.give(item.target, item.need)
     room = {node.name: max(0, ledger.memory_left(node.name)) for node in search.open_nodes}
     shares = share_memory(claims, room, budgets)
-    if loss_of(claims, shares, budgets) >= before:
+    if cost_of(claims, shares, budgets) >= before:
         return False
     # The checks may refuse what the numbers allow.
-    with search.attempt(lambda: _loss(search, _claims(search), budgets) < before):
+    with search.attempt(lambda: _cost(search, _claims(search), budgets) < before):
         for item in movable:
             search.undo_placement(item.guest.vmid)
         _place_as_shared(search, [claim for claim in claims if claim.targets], shares)
-    return _loss(search, _claims(search), budgets) < before
+    return _cost(search, _claims(search), budgets) < before
 
 
-def _place_as_shared(search: TargetSearch, claims: Sequence[Claim], shares: Shares) -> None:
+def _place_as_shared(search: TargetSearch, claims: Sequence[RoomClaim], shares: Shares) -> None:
     """Place the guests that have got a share. The others look for a target afterwards, or for why there is none."""
     rest = []
     for claim in claims:
@@ -101,11 +101,11 @@ def _place_as_shared(search: TargetSearch, claims: Sequence[Claim], shares: Shar
         search.place_unit(unit)
 
 
-def _loss(search: TargetSearch, claims: Sequence[Claim], budgets: Sequence[DisruptionBudget]) -> Loss:
-    return loss_of(claims, {claim for claim in claims if claim.vmids[0] in search.placed}, budgets)
+def _cost(search: TargetSearch, claims: Sequence[RoomClaim], budgets: Sequence[DisruptionBudget]) -> ChoiceCost:
+    return cost_of(claims, {claim for claim in claims if claim.vmids[0] in search.placed}, budgets)
 
 
-def _claims(search: TargetSearch) -> list[Claim]:
+def _claims(search: TargetSearch) -> list[RoomClaim]:
     """Return a claim for the running guests that stay, and for each whose target could still change."""
     rates = Rates.of(search.state, search.policy.judge.thresholds)
     homes = search.policy.judge.homes
@@ -126,11 +126,11 @@ def _claims(search: TargetSearch) -> list[Claim]:
 
 def _claim(
     search: TargetSearch, unit: Unit, targets: Sequence[str], restarting: Sequence[MoveFacts], rates: Rates
-) -> Claim:
+) -> RoomClaim:
     """:param restarting: the moves of those of the guests that would restart."""
     state, node = search.state, unit[0].node
     absence_s = search.policy.absences.get(node, _DRAINED_S)
-    return Claim(
+    return RoomClaim(
         vmids=tuple(guest.vmid for guest in unit),
         node=node,
         size=max(1, sum(guest.memory_in_use for guest in unit if guest.running)),

@@ -380,13 +380,13 @@ class TargetSearch:
             avoided |= home not in (None, name)
             arriving = self.arriving.get(name, ())
             return Rank(
-                self.levels[name] < level,
-                grades.get(name, FLAWLESS),
-                bool(busy) and would_saturate(self.state, node, busy, arriving),
-                avoided,
-                -priority,
-                load,
-                len(arriving),
+                older=self.levels[name] < level,
+                grade=grades.get(name, FLAWLESS),
+                saturated=bool(busy) and would_saturate(self.state, node, busy, arriving),
+                avoided=avoided,
+                ha_priority=-priority,
+                load=load,
+                arriving=len(arriving),
             )
 
         return key
