@@ -169,7 +169,7 @@ def test_disks_of_an_interrupted_replication_are_set_back_to_one_time(discard, s
 def test_a_newer_copy_on_a_full_node_is_not_overwritten():
     guests = {
         100: vm(memory="8G", replicate=copies(pve2="10m", pve3="1m")),
-        300: vm(node="pve3", memory="60G", replicate=[]),
+        300: vm(node="pve3", memory="60G", memory_used="60G", replicate=[]),
     }
     lab = dead(guests)
     newer = datasets(lab, "pve3")["vm-100-disk-0"]
@@ -190,7 +190,7 @@ def test_a_newer_copy_on_a_full_node_is_not_overwritten():
     ],
 )
 def test_a_risk_blocks_one_guest_until_it_is_accepted(risk, guest, missing):
-    lab = dead({100: guest, 101: vm(), 300: vm(node="pve2", memory="56G", replicate=[])})
+    lab = dead({100: guest, 101: vm(), 300: vm(node="pve2", memory="56G", memory_used="56G", replicate=[])})
     result = recover(lab)
     assert result["failed"] and f"accept={risk}" in result["msg"]
     assert running(lab) == [(101, "pve2"), (300, "pve2")]
