@@ -322,6 +322,7 @@ harm:
   node-cordoned: the node is about to be restarted or worked on
   node-down: only in an audit, where guests are down
   placement-strict: the user's own rule forbids it
+  pause-above-limit: the VM may be paused for longer than the user allows
   tpm-on-iscsi: the VM does not start on the target
   passthrough-forced: the guest loses its device
   plan-unproven: the plan breaks one of its own rules
