@@ -42,7 +42,7 @@ def read_boot_times(session: Session, guests: Iterable[Guest]) -> dict[int, floa
         for guest in (guest for guest in guests if str(guest.vmid) in files):
             with ignoring(ValueError):
                 match json.loads(files[str(guest.vmid)].read_bytes()):
-                    case {"name": guest.name, "boot_s": int(seconds)} if seconds >= 0:
+                    case {"name": guest.name, "boot_s": int() as seconds} if seconds >= 0:
                         found[guest.vmid] = float(seconds)
     return found
 
