@@ -109,7 +109,10 @@ class Ledger:
 
     @classmethod
     def of(cls, state: ClusterState, thresholds: Thresholds, accept: Collection[str] = (), spare: float = 0) -> Ledger:
-        """:param spare: the percentage of each node's memory that stays free even while the ledger is relaxed."""
+        """Return the ledger of a cluster before any guest is placed.
+
+        :param spare: the percentage of each node's memory that stays free even while the ledger is relaxed.
+        """
         loads = state.loads
         nodes = {node.name: state.memory_of(node) for node in state.nodes}
         return cls(

@@ -127,7 +127,10 @@ def _claims(search: TargetSearch) -> list[RoomClaim]:
 def _claim(
     search: TargetSearch, unit: Unit, targets: Sequence[str], restarting: Sequence[MoveFacts], rates: Rates
 ) -> RoomClaim:
-    """:param restarting: the moves of those of the guests that would restart."""
+    """Return the size of a group of guests, and what it costs if they leave or stay.
+
+    :param restarting: the moves of those of the guests that would restart.
+    """
     state, node = search.state, unit[0].node
     absence_s = search.policy.absences.get(node, _DRAINED_S)
     return RoomClaim(

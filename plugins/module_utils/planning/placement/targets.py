@@ -285,13 +285,15 @@ class TargetSearch:
     def place_on(self, unit: tuple[Guest, ...], node: str) -> bool:
         """Place the guests on this node, if need be in its headroom. Return whether that has worked."""
         how, found = self._how_to_move(unit), None
+        allowed = {target.name: target for target in self._allowed(unit, how, TargetRefusals(unit))}
+        if node not in allowed:
+            return False
         self.ledger.relaxed = True
-        for target in self._allowed(unit, how, TargetRefusals(unit)):
-            for means in self._allowed_means(unit) if target.name == node else ():
-                self.means |= {guest.vmid: means for guest in unit}
-                if found := self._try_target(unit, target, how, TargetRefusals(unit)):
-                    self._commit_placement(found, (), "memory is short, and the guests that matter fit that way")
-                    break
+        for means in self._allowed_means(unit):
+            self.means |= {guest.vmid: means for guest in unit}
+            if found := self._try_target(unit, allowed[node], how, TargetRefusals(unit)):
+                self._commit_placement(found, (), "memory is short, and the guests that matter fit that way")
+                break
         self.ledger.relaxed = False
         return bool(found)
 

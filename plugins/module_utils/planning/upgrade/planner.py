@@ -255,8 +255,10 @@ def _cost(simulation: UpgradeSimulation) -> tuple[int, bool, int, int, int, int,
 
 def _budget_problems(state: ClusterState, simulation: UpgradeSimulation) -> list[str]:
     """Return a sentence for each way in which a round breaks a disruption budget."""
+    if not simulation.policy.max_down:
+        return []
     problems: list[str] = []
-    for group in rounds_of(simulation.steps) if simulation.policy.max_down else ():
+    for group in rounds_of(simulation.steps):
         numbers = {step.number for step in group}
         moves = [move for move in simulation.moves if move.step in numbers]
         stays = [stay for stay in simulation.stays if stay.step in numbers]
