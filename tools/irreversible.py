@@ -289,7 +289,7 @@ HARMLESS = {
         "checks/releases.py:_UPDATE install",
         "execution/packages/boot_loader.py:require_boot_loader install",
         "execution/packages/checklist.py:REMOVE_SYSTEMD_BOOT install",
-        "execution/packages/run.py:_warn_of_modules install",
+        "execution/packages/obstacles.py:missing_modules install",
         "execution/upgrade/node_health.py:require_modules install",
         "checks/remote.py:_check_copies_and_vmid destroy",
         "checks/remote.py:judge_guest destroy",

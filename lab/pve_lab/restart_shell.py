@@ -24,6 +24,13 @@ def boot_id(_cluster: Cluster, node: Node, _words: list[str]) -> str:
     return f"00000000-0000-4000-8000-{int(node.boot_time):012x}\n"
 
 
+@shell_command("cat /sys/firmware/efi/fw_platform_size")
+def firmware(_cluster: Cluster, node: Node, _words: list[str]) -> str:
+    if not node.efi:
+        raise Exit(1, "cat: /sys/firmware/efi/fw_platform_size: No such file or directory\n")
+    return "64\n"
+
+
 @shell_command("systemd-analyze time")
 def boot_time(_cluster: Cluster, node: Node, _words: list[str]) -> str:
     def spelled(seconds: float) -> str:

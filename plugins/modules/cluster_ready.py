@@ -15,6 +15,8 @@ description:
   - Checks whether a node can be taken out of service. The cluster must keep its quorum without one more node, all nodes
     must be online and in service, replication must work and be on time, no backup may be running, and Ceph must be
     healthy if the nodes run it.
+  - The check V(tasks) finds the other tasks that a reboot of the nodes of O(without), or else of any node, would
+    damage. That includes migrations and uploads to them. Consoles, and the start or shutdown of a guest, do not count.
   - A replica that lacks a disk is a problem too, although its job works. That is seen with SSH to its node, or with
     a token that may list volumes, as the feature V(everyday) may.
   - Ceph must also allow the OSDs, monitors and metadata servers of O(without), or of each single node, to stop. With
@@ -55,7 +57,7 @@ options:
     description: The checks to run. Defaults to all. An empty list only reads RV(time).
     type: list
     elements: str
-    choices: [quorum, fencing, nodes, replication, backups, ceph, groups]
+    choices: [quorum, fencing, nodes, replication, backups, tasks, ceph, groups]
   accept:
     description:
       - Checks whose problems are ignored, by their names in O(checks), and V(storages) and V(services) of O(node).

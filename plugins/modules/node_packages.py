@@ -143,6 +143,13 @@ boot_s:
   type: float
   sample: 148.2
   version_added: 1.4.0
+obstacles:
+  description: What would stop a rolling upgrade after these updates, with the entry of O(accept_checks) for it.
+  returned: with RV(version)
+  type: list
+  elements: dict
+  sample: [{check: "dkms:nvidia", message: DKMS will not build nvidia for kernel 7.0.2-1-pve without its headers.}]
+  version_added: 1.5.0
 restart_for:
   description: What only a restart puts into effect, also if it was installed earlier or by somebody else.
   returned: with RV(version)

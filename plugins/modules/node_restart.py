@@ -13,12 +13,15 @@ version_added: 1.0.0
 author: pve.mobility contributors (@pve-mobility)
 description:
   - Restarts a node through the API. If a guest is running on it, the task fails and nothing happens.
+  - It waits a minute for tasks that the reboot would damage, such as a disk move or a migration to the node, and then
+    fails. An open console does not count.
   - Delegate the task to the node. Then its processes are checked as root, which also finds guests that the account may
     not see. Otherwise the task fails if the account can read that it has C(NoAccess) on a guest or pool.
   - If the account may not restart nodes, C(systemctl reboot) is run there.
   - It does not wait. Use M(pve.mobility.cluster_ready) to wait until the node is back.
 notes:
   - "Privileges: C(VM.Audit) on C(/vms), and C(Sys.PowerMgmt) on the node."
+  - Tasks are only seen with C(Sys.Audit) on C(/).
 extends_documentation_fragment:
   - pve.mobility.api
   - pve.mobility.attributes
@@ -74,15 +77,17 @@ from typing import Any
 
 from ..module_utils.argument_spec import spec
 from ..module_utils.execution.node.host import Host
-from ..module_utils.execution.node.restart import restart_node
+from ..module_utils.execution.node.restart import require_idle, restart_node
 from ..module_utils.surface import Call, main
 
 SPEC = spec(node={"type": "str", "required": True})
 
 
 def work(call: Call, host: Host | None = None) -> dict[str, Any]:
-    restart_node(call.session, call.params["node"], host, call.check)
-    return {"changed": True, "node": call.params["node"]}
+    node = call.params["node"]
+    warnings = require_idle(call.session, node)
+    restart_node(call.session, node, host, call.check)
+    return {"changed": True, "node": node, "warnings": warnings}
 
 
 if __name__ == "__main__":

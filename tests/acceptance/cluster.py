@@ -114,10 +114,13 @@ class Cluster:
 
     def change(self, method: str, path: str, /, **params: Any) -> Any:
         """Send a write, and wait for its task if it starts one."""
-        answer = self._request(method, path, **{"params" if method == "DELETE" else "data": params})
+        answer = self.begin(method, path, **params)
         if isinstance(answer, str) and answer.startswith("UPID:"):
             self.finish(answer)
         return answer
+
+    def begin(self, method: str, path: str, /, **params: Any) -> Any:
+        return self._request(method, path, **{"params" if method == "DELETE" else "data": params})
 
     def finish(self, upid: str) -> None:
         task = f"/nodes/{upid.split(':')[1]}/tasks/{upid}"

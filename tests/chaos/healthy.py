@@ -17,6 +17,7 @@ from unittest import mock
 from pve_lab.api import nodes as nodes_api
 from pve_lab.ha.shutdown import shut_down
 from pve_lab.rehearsal.loss import losses, take_stock
+from tests.chaos.everyday import start_everyday_tasks
 from tests.chaos.wire import connected, scratch
 from tests.conformance.client import Lab
 from tests.integration.drift_case import run
@@ -40,7 +41,7 @@ STATES = (
     "backups",
     "local-disks",
 )
-SETUPS = ("host-cpu", "ignored-partner", "unlisted-hookscript", "shared-directory", "odd-disk")
+SETUPS = ("host-cpu", "ignored-partner", "unlisted-hookscript", "shared-directory", "odd-disk", "unused-bridge")
 """How clusters are set up, where a check could take that for a fault. They are drawn apart from the states."""
 NETWORK = {
     "eno1": {},
@@ -190,6 +191,9 @@ class HealthyCluster:
         self.file["storages"]["moose"] = {"type": "dir", "path": "/mnt/moose", "content": "images", "shared": True}
         self.guest(disk="moose:1G")
 
+    def unused_bridge(self):
+        self.file["node_defaults"]["network"]["vmbr9"] = {}
+
     def odd_disk(self):
         """Files have any size."""
         self.file["storages"]["files"] = {"type": "dir", "path": "/srv/files", "content": "images"}
@@ -207,6 +211,8 @@ class HealthyUpgrade:
             self.states = [*self.states, *(setup for setup in SETUPS if dice.random() < 0.3)]
         drawn = HealthyCluster(self.dice, self.states)
         self.lab = Lab.from_dict(drawn.file)
+        if with_setups:
+            start_everyday_tasks(self.lab, seed)
         self.options, self.job = drawn.options, None
         self.started, self.wrong = drawn.started, []
 

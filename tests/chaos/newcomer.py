@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 
 from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import deserialize_snapshot
 from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_cluster
+from tests.chaos.everyday import start_everyday_tasks
 from tests.chaos.ordinary import draw
 from tests.chaos.wire import scratch
 from tests.conformance.client import Lab
@@ -94,6 +95,7 @@ def visit(seed: int) -> Iterator[Newcomer]:
     dice = random.Random(seed)
     for node in Lab.from_dict(draw(seed)).cluster.nodes:
         lab = Lab.from_dict(draw(seed))
+        start_everyday_tasks(lab, seed)
         lab.advance(240)
         newcomer = Newcomer(lab, node, shells=dice.random() < 0.5)
         with scratch():

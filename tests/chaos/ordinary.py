@@ -62,6 +62,7 @@ def draw(seed: int) -> dict[str, Any]:
             "release": 9.1,
             "upgrade": 9.2,
             "memory": "128G",
+            "network": {"eno1": {}, "vmbr0": {"ports": "eno1", "address": "10.0.0.1<n>/24"}, "vmbr9": {}},
             "link_speed": dice.choice(("1Gbit", "1Gbit", "10Gbit")),
             "boot": dice.choice(("1m", "2m", "3m", "5m")),
         },

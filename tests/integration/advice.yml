@@ -133,6 +133,9 @@ execution/node/noout.py:
 execution/node/quorum.py:
   pvecm qdevice setup: test_advice_nodes::test_one_of_two_nodes_cannot_restart_without_a_qdevice
   pvecm status: looks
+execution/node/provided.py:
+  pvesm status: looks
+  systemctl status: looks
 execution/node/ready.py:
   ceph -s: looks
   ha-manager crm-command node-maintenance: test_advice_nodes::test_a_node_that_is_in_maintenance_mode
@@ -173,10 +176,13 @@ execution/packages/job.py:
 execution/packages/major.py:
   apt-mark showhold: looks
   pve-network-interface-pinning generate: test_advice_nodes::test_cards_that_9_may_rename
+execution/packages/obstacles.py:
+  apt-get install: real/test_bootable::test_the_advice_brings_the_headers_although_newer_ones_are_out
+  dkms autoinstall: like real/test_bootable::test_the_advice_builds_the_modules_of_the_next_kernel
+  dkms status: looks
 execution/packages/old_code.py:
   proxmox-boot-tool kernel list: looks
 execution/packages/run.py:
-  apt-get install: real/test_bootable::test_the_advice_brings_the_headers_although_newer_ones_are_out
   apt-mark unhold: test_eight_to_nine::test_holds_and_pins_end_as_advised
   dpkg --audit: looks
   proxmox-boot-tool kernel unpin: test_eight_to_nine::test_holds_and_pins_end_as_advised

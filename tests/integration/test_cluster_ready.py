@@ -61,6 +61,7 @@ def test_a_healthy_cluster_is_ready() -> None:
         ("nodes", "/cluster/ha/status/manager_status"),
         ("replication", "/nodes/pve1/replication"),
         ("backups", "/cluster/tasks"),
+        ("tasks", "/cluster/tasks"),
     ],
 )
 def test_what_cannot_be_read_is_not_ready(check, path):
@@ -68,7 +69,7 @@ def test_what_cannot_be_read_is_not_ready(check, path):
     effect = {"status": 500, "reason": "zfs error: cannot open 'tank': I/O error"}
     control(lab, "POST", "/lab/fault", match={"method": "GET", "path": path}, effect=effect)
     assert " is unknown: " in problems(lab)[check]
-    assert ready(lab, accept=[check])["ready"] is True
+    assert ready(lab, accept=[check, "backups", "tasks"])["ready"] is True
 
 
 def test_no_node_may_be_taken_away_from_what_has_just_quorum() -> None:

@@ -45,12 +45,14 @@ def test_a_new_failure_of_the_checklist_stops_the_node_before_its_restart(start,
             node.sources[path] = text.replace("bookworm", "trixie")
         LabHost(lab.cluster, name).run(("apt-get", "update"), ("apt-get", "-y", "dist-upgrade"))
 
-    variables = {"major": True, "nodes": ["pve1"], **({"install": install} if own_installation else {})}
+    # A hook could remove the package, so the upgrade starts.
+    hooks = {"install": install} if own_installation else {"before": lambda _node: None}
+    variables = {"major": True, "nodes": ["pve1"], **hooks}
     booted = node.boot_time
     for attempt in range(2):
         stopped = Job(lab, **variables).run()
         assert "pve8to9 now reports: systemd-boot meta-package installed" in stopped.error, stopped.text
-        assert ("It has the package systemd-boot" in stopped.text) == (attempt == 0)
+        assert ("It needs the package systemd-boot" in stopped.text) == (attempt == 0)
         assert node.boot_time == booted
     if remedy == "remove":
         follow(lab, "pve1", stopped.error, "apt-get install")
@@ -59,6 +61,14 @@ def test_a_new_failure_of_the_checklist_stops_the_node_before_its_restart(start,
     done = Job(lab, **variables).succeed()
     assert node.boot_time > booted and node.release >= (9, 0)
     assert "missing reboot" not in done.text
+
+
+def test_without_a_hook_that_failure_is_foreseen(start):
+    lab = eights(start, **ON_ZFS)
+    error = Job(lab, major=True, nodes=["pve1"]).run().error
+    assert "accept_checks=pve8to9:systemd-boot." in error and lab.cluster.guest(100).node == "pve1"
+    Job(lab, major=True, nodes=["pve1"], accept_checks=["pve8to9:systemd-boot"]).succeed()
+    assert lab.cluster.nodes["pve1"].release >= (9, 0)
 
 
 def test_the_module_stops_there_too():

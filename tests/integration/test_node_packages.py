@@ -93,7 +93,8 @@ def test_a_check_counts_for_a_day(monkeypatch):
 
 def test_a_new_release_of_ceph_is_warned_of():
     lab = start({"updates": {"ceph": "20.2.4-pve1"}}, ceph={})
-    assert "Ceph goes from release 19 to 20" in packages(lab, "checked")["notes"][0]
+    assert [row["check"] for row in packages(lab, "checked")["obstacles"]] == ["OSD_UPGRADE_FINISHED"]
+    assert packages(lab, "checked", reboot="never")["obstacles"] == []
 
 
 def test_sources_that_were_switched_by_hand_get_the_checks_for_9():

@@ -81,7 +81,7 @@ LATE_CHECKS = {
     "quorum": case("lose its quorum", arrange=power_off, accept_checks=["nodes", "ceph"]),
     "fencing": case("reset", arrange=power_off, accept_checks=["nodes", "ceph", "quorum"]),
     "nodes": case("pve3 is offline", arrange=power_off, accept_checks=["quorum", "fencing"]),
-    "backups": case("A backup is still running", arrange=partial(steps.back_up, vmid=100), backup_timeout="1m"),
+    "backups": case("accept_checks=backups", arrange=partial(steps.back_up, vmid=100), backup_timeout="1m"),
     "groups": case("HA groups", arrange=answers("/ha/resources", lambda rows: rows[0].update(group="old"))),
     "ceph": case("HEALTH_ERR", SMALL | {"ceph": {"health": "HEALTH_ERR"}}),
     "ceph, old daemons": case(

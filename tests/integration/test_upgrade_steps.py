@@ -342,7 +342,7 @@ def test_a_backup_is_waited_for(start):
     lab = start()
     before = operator_state(lab)
     back_up(lab)
-    assert "A backup is still running on pve1 after 1 min" in job(lab, backup_timeout="1m").run().error
+    assert "accept_checks=backups" in job(lab, backup_timeout="1m").run().error
     assert job(lab, start_until="5m").succeed().result["remaining"] == ["pve1", "pve2"]
 
     done, rival = together(lab, job(lab).succeed, Job(lab).run, apart=900, using=nullcontext())

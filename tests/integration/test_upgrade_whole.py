@@ -149,10 +149,8 @@ def test_what_the_tasks_before_break_counts_and_giving_up_does_not_hide_it(start
 def test_no_restart_into_a_kernel_without_a_module(start, remedy):
     lab = cluster(start, down=["dkms:r8125"])
     node = lab.cluster.nodes["pve1"]
-    failed = job(lab).run()
-    assert "DKMS cannot build nvidia, r8125 for kernel 7.0.2-1-pve without its headers" in failed.text
-    error = failed.error
-    assert "pve1 is not restarted, because kernel 7.0.2-1-pve lacks the DKMS module r8125." in error
+    error = job(lab).run().error
+    assert "accept_checks=dkms:r8125." in error
     assert node.daemon_starts == 1
     if remedy == "build":
         set_state(lab.cluster, node, "dkms:r8125", "up")
@@ -161,6 +159,16 @@ def test_no_restart_into_a_kernel_without_a_module(start, remedy):
     done = job(lab, accept_checks=["dkms:r8125"] if remedy == "accept" else []).succeed()
     assert ("It has not tried kernel 7.0.2-1-pve" in done.text) == (remedy == "pin")
     assert node.kernel == ("6.17.4-1-pve" if remedy == "pin" else "7.0.2-1-pve")
+
+
+@pytest.mark.parametrize("options", [{}, {"check": True}, {"reboot": "never"}])
+def test_modules_without_headers_refuse_before_a_guest_leaves(start, options):
+    lab = cluster(start, down=["dkms:r8125"])
+    del lab.cluster.nodes["pve1"].packages_pending["proxmox-headers-7.0.2-1-pve"]
+    error = job(lab, **options).run().error
+    assert "would stop halfway" in error and lab.cluster.guest(100).node == "pve1"
+    assert outdated(lab) == ["pve1", "pve2"]
+    job(lab, accept_checks=re.search(r"accept_checks=(\S+)\.", error)[1].split(","), **options).succeed()
 
 
 def test_a_node_is_not_back_before_it_has_the_keys_that_it_had(start):

@@ -144,6 +144,7 @@ class Job(Report):
 
     def _ask(self, node, versions):
         options = {key: self.looked[key] for key in ("goal", "major", "reboot")}
+        options["accept_checks"] = self.variables["accept_checks"]
         request = packages.PackageRequest(node, self.looked["packages"], versions=versions, **options)
         return packages.run(self.session(), LabHost(self.lab.cluster, node), request, self.check, self)
 

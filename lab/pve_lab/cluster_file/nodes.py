@@ -15,7 +15,7 @@ from pve_lab.pve.node import ARC_STATISTICS, Nic, Node, static_address
 from pve_lab.pve.parts import KINDS, equip, set_state
 from pve_lab.pve.releases import OLDEST, Release, parts, profile
 from pve_lab.pve.sources import installed
-from pve_lab.pve.upgrade import pending_for
+from pve_lab.pve.upgrade import pending_for, with_headers
 
 _NAME = re.compile(r"^[a-zA-Z0-9](?:[a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?$")
 STATES = ("online", "offline", "cut-off")
@@ -56,6 +56,7 @@ def _read_parts(spec: Map, cluster: Cluster, node: Node) -> None:
         equip(cluster, node, multipath=paths)
     if modules := spec.names("dkms"):
         node.packages["dkms"] = "3.2.2-1"
+        node.packages_pending = with_headers(node, node.packages_pending)
         equip(cluster, node, dkms=modules)
     for key in ("down", "down_after_boot"):
         for part in spec.names(key):

@@ -41,7 +41,14 @@ def pending_for(node: Node, version: str, kernel: str | None) -> dict[str, str]:
     kernel = kernel or base.kernel
     if kernel != node.kernel:
         found[kernel_package(kernel)] = kernel.removesuffix("-pve")
-    return found
+    return with_headers(node, found)
+
+
+def with_headers(node: Node, packages: dict[str, str]) -> dict[str, str]:
+    """Add the headers of each kernel for a node with DKMS, which builds nothing without them."""
+    kernels = {name: version for name, version in packages.items() if name.startswith(KERNEL) and name.endswith(SIGNED)}
+    headers = {name.replace("kernel", "headers").removesuffix(SIGNED): version for name, version in kernels.items()}
+    return packages | headers if "dkms" in node.packages else packages
 
 
 def refresh(node: Node) -> None:

@@ -9,6 +9,7 @@ from dataclasses import replace
 
 from ..model.cluster.resources import Guest
 from ..model.cluster.running import RunningTask
+from ..model.cluster.task_types import label_of
 from ..model.guests.guest_config import GuestConfig
 from ..model.moves.move import MoveFacts
 from ..model.state import ClusterState
@@ -19,22 +20,11 @@ RUNNING = Kind("task-running", Severity.BLOCK, "wait until the task has finished
 POWER = Kind("guest-in-transition", Severity.WARN, "wait until the task has finished, then run the check again")
 BACKUP = Kind("backup-running", Severity.WARN, "wait until the backup has finished, or stop it")
 
-_LABELS = {
-    "vzdump": "a backup",
-    "clone": "a clone",
-    "move": "a disk move",
-    "move_volume": "a volume move",
-    "resize": "a disk resize",
-    "snapshot": "a snapshot",
-    "delsnapshot": "the deletion of a snapshot",
-    "rollback": "a rollback",
-    "restore": "a restore",
-    "create": "the creation",
-    "destroy": "the destruction",
-    "template": "the template conversion",
-    "igrate": "a move",  # The task type qmigrate, without its prefix.
-    "migrate": "a move",
-}
+_LOCKING = frozenset(
+    {"vzdump", "clone", "move", "move_volume", "resize", "snapshot", "delsnapshot", "rollback", "restore", "create"}
+    | {"destroy", "template", "igrate", "migrate"}
+)
+"""The tasks that lock a guest, by their types without the prefix: ``igrate`` is ``qmigrate``."""
 _OF_GUESTS = ("qm", "vz", "ha")
 _OTHERS = frozenset({"move_volume", "resize"})
 _TEMPORARY = frozenset({"vzdump", "igrate", "migrate", "snapshot", "delsnapshot"})
@@ -50,8 +40,7 @@ def _task_action(task: RunningTask) -> str:
 
 def describe_task(task: RunningTask, guest: Guest) -> str:
     """Describe a running task, such as ``a backup of 101 db is running on pve1``."""
-    what = _LABELS.get(_task_action(task), f"task {task.type}")
-    return f"{what} of {guest.label} is running on {task.node}"
+    return f"{label_of(task.type)} of {guest.label} is running on {task.node}"
 
 
 def lock_holder(tasks: Iterable[RunningTask], guest: Guest) -> RunningTask | None:
@@ -59,7 +48,7 @@ def lock_holder(tasks: Iterable[RunningTask], guest: Guest) -> RunningTask | Non
     if not guest.lock:
         return None
     for task in tasks:
-        is_of_guest = task.vmid == guest.vmid and _task_action(task) in _LABELS
+        is_of_guest = task.vmid == guest.vmid and _task_action(task) in _LOCKING
         is_backup_job = task.type == "vzdump" and task.vmid is None and task.node == guest.node
         if is_of_guest or (is_backup_job and guest.lock in _LOCKS_OF_A_BACKUP[guest.type]):
             return task
@@ -125,7 +114,7 @@ def check_guest_tasks(move: MoveFacts) -> Iterator[Finding]:
     for task in move.state.tasks_of(guest.vmid):
         if task.node != guest.node or not (task.type.startswith(_OF_GUESTS) or task.type in _OTHERS):
             continue
-        kind = RUNNING if _task_action(task) in _LABELS else POWER
+        kind = RUNNING if _task_action(task) in _LOCKING else POWER
         yield kind.found(
             describe_task(task, guest),
             node=task.node,

@@ -103,7 +103,7 @@ argument_specs:
         type: bool
         default: false
       rolling_upgrade_backup_timeout:
-        description: How long to wait for a running backup.
+        description: How long to wait for a backup, or for another task that the reboot of a node would damage.
         type: str
         default: 4h
       rolling_upgrade_pinned:
@@ -187,7 +187,7 @@ argument_specs:
           - Checks of M(pve.mobility.cluster_ready) whose problems are ignored, such as V(replication) or V(storages), or single checks of
             Ceph, such as V(POOL_NEARFULL). V(guests) accepts that guests that ran before a round no longer run.
           - V(links), V(ports), V(multipath), V(pools) and V(keys) (of ZFS) accept that a node comes back with fewer of them, and V(dkms) that its next
-            kernel lacks modules. V(ports:bond0) or V(dkms:nvidia) accepts that for one.
+            kernel lacks modules. V(ports:bond0), V(storages:nas) or V(dkms:nvidia) accepts that for one.
           - V(nodes:spare) accepts that the node C(spare) is off.
           - V(pve8to9:WORD) accepts the failures and boot loader warnings of C(pve8to9) that contain the word, before and after the installation.
         type: list

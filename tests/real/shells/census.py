@@ -23,6 +23,7 @@ ADVICE = {
     "execution/guest/full_pool.py": ("qm resume",),
     "execution/node/health.py": ("corosync-cfgtool -s", "ip link"),
     "execution/node/keys.py": ("zfs get keystatus",),
+    "execution/node/provided.py": ("pvesm status", "systemctl status"),
     "execution/packages/checklist.py": ("apt-get install systemd-boot-efi",),
     "execution/packages/run.py": ("apt-mark unhold",),
     "execution/power/reboot.py": ("systemctl stop",),

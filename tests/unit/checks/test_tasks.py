@@ -72,8 +72,8 @@ def test_the_configuration_that_was_read_later_wins_over_the_list() -> None:
     [
         ("vzdump", "a backup of 104 billing-db is running on pve1"),
         ("qmmove", "a disk move of 104 billing-db is running on pve1"),
-        ("qmigrate", "a move of 104 billing-db is running on pve1"),
-        ("hamigrate", "a move of 104 billing-db is running on pve1"),
+        ("qmigrate", "a migration of 104 billing-db is running on pve1"),
+        ("hamigrate", "a migration of 104 billing-db is running on pve1"),
         ("qmtemplate", "the template conversion of 104 billing-db is running on pve1"),
     ],
 )

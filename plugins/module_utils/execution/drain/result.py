@@ -130,6 +130,9 @@ def closing_line(result: Mapping[str, Any]) -> str:
     if not result["node"]:
         return f"{moved} back {took}"
     running = [label_of(row) for row in result["left"] if row["vmid"] in result["running"]]
+    if result["maintenance"] and set(result["running"]) <= set(result["maintenance"]):
+        left = format_count(len(result["maintenance"]), "guest")
+        return f"{result['node']}: {moved} {took}, and {left} left to HA maintenance mode"
     if result["empty"] is None:
         state = "may still run guests that this account cannot see"
     elif result["empty"]:

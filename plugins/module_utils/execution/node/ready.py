@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Can the cluster do without a node now, and is a node that was restarted really back?
 
-Requests for each look: 6, 1 for each node that is online (2 without Ceph), and 5 more for the node that has to be back.
+Requests for each look: 9, 1 for each node that is online (2 without Ceph), and 6 more for the node that has to be back.
 Ceph takes 7, and without a shell 1 for each daemon that is to stop. Judging the replicas takes 1 for each
 replicated guest, and a few for each node.
 """
@@ -18,10 +18,6 @@ from ...api.errors import ApiError, Blocked, Invalid, MobilityError, TimedOut, T
 from ...api.read import cluster_time, replication_on
 from ...api.replication_log import read_failure
 from ...api.session import Session
-from ...api.task_list import (
-    BACKUP,
-    cluster_tasks,
-)
 from ...checks.finding import Finding
 from ...common.grouped import group_by_key
 from ...common.ignoring import log_ignored
@@ -31,15 +27,17 @@ from ...common.spelling import suggest_name, unknown_node_message
 from ...model.ha.maintenance import parse_maintenance
 from ...model.replication.jobs import ReplicationJob
 from ...model.software.version import is_older_version
+from ...model.storage.storages import parse_storage
 from ...work.engine import wait
 from ..common_options import build_request, unique_names
 from ..rights import read_rights, require_privileges
+from .busy import check_of, describe_tasks, tasks_needing
 from .ceph import WAIT, Objection, read_ceph
 from .host import Host
 from .quorum import has_quorum, quorum_losses
 
 POLL = 5.0
-CHECKS = ("quorum", "fencing", "nodes", "replication", "backups", "ceph", "groups")
+CHECKS = ("quorum", "fencing", "nodes", "replication", "backups", "tasks", "ceph", "groups")
 SPARE = "nodes:"
 """The prefix of an accepted check which says that the node whose name follows may be off."""
 NODE_CHECKS = ("storages", "services")
@@ -203,6 +201,7 @@ def faults_of(session: Session, node: str) -> list[str]:
     """Return the services and storages that do not work on a node, such as ``storages:pbs``."""
     services = session.get(f"/nodes/{node}/services") or ()
     storages = session.get(f"/nodes/{node}/storage", {"enabled": True}) or ()
+    defined = map(parse_storage, session.get("/storage") or ())
     found = [
         f"services:{row['service']}"
         for row in services
@@ -211,6 +210,9 @@ def faults_of(session: Session, node: str) -> list[str]:
     # Storages for other nodes are listed too, but are not enabled.
     enabled = (row for row in storages if parse_bool(row.get("enabled"), default=True))
     found += [f"storages:{row['storage']}" for row in enabled if not parse_bool(row.get("active"))]
+    # A node skips a storage whose plugin it cannot load.
+    listed = {row["storage"] for row in storages}
+    found += [f"storages:{storage.id}" for storage in defined if storage.on(node) and storage.id not in listed]
     return sorted(found)
 
 
@@ -300,8 +302,7 @@ def _check_cluster(
     seen.time = cluster_time(session, local) or 0
     if "replication" in wanted.checks:
         seen.problems += _replication_problems(session, wanted, online, seen.time)
-    if "backups" in wanted.checks:
-        seen.problems += _running_backup_problems(session)
+    seen.problems += _task_problems(session, wanted)
     if wanted.node is not None and nodes[wanted.node]:
         seen.problems += _returning_node_problems(session, wanted, wanted.node, seen)
         if "groups" in wanted.checks and all(nodes.values()):
@@ -438,15 +439,23 @@ def _job_problem(session: Session, job: ReplicationJob, node: str, ahead: str | 
     return None
 
 
-def _running_backup_problems(session: Session) -> Iterator[Problem]:
+def _task_problems(session: Session, wanted: ReadyRequest) -> Iterator[Problem]:
+    """Yield a problem for each backup, and for each other task that the reboot of the nodes would damage."""
+    if "backups" in wanted.checks:
+        yield from _problems_of_tasks(session, "backups", None)
+    if "tasks" in wanted.checks and wanted.node is None:
+        yield from _problems_of_tasks(session, "tasks", wanted.without or None)
+
+
+def _problems_of_tasks(session: Session, check: str, nodes: Collection[str] | None) -> Iterator[Problem]:
     try:
-        listed = cluster_tasks(session.get)
+        tasks = tasks_needing(session, nodes)
     except ApiError as error:
-        yield _unknown_problem("backups", "whether a backup is running", error)
+        yield _unknown_problem(check, f"whether {check} are running", error)
         return
-    for backup in listed.of_type(BACKUP).running():
-        text = f"a backup is running on {backup.node} ({backup.upid})"
-        yield Problem("backups", text, "wait until it has finished", node=backup.node)
+    for task in tasks:
+        if check_of(task) == check:
+            yield Problem(check, describe_tasks([task]), "wait until it has finished", node=task.node)
 
 
 def _ceph_objections(

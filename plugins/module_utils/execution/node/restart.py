@@ -8,12 +8,17 @@ from collections.abc import Collection, Container
 
 from ...api.errors import Blocked, MaybeSent, PermissionDenied
 from ...api.session import Session
+from ...api.task_list import TaskList
 from ...common.ignoring import ignoring
+from ...work.engine import wait
 from ..locate import read_resources
-from ..rights import hidden_guests_path, read_rights, require_privileges
+from ..rights import hidden_guests_path, read_rights, recent_rights, require_privileges
+from .busy import describe_tasks, tasks_needing
 from .host import Host, fall_back_to_shell, usable_host
 from .processes import LIST_GUESTS, running_guests
 
+SHORT_TASK_S = 60.0
+"""Seconds for which ``node_restart`` waits for tasks."""
 COMMAND = """trap '' HUP; program=$(command -v systemctl) && { (sleep 2; "$program" reboot) >/dev/null 2>&1 & }"""
 """The shell line that reboots a node. It returns before the connection ends; nohup could start too late for the hangup.
 
@@ -81,6 +86,29 @@ def _require_nothing_hidden(session: Session, node: str) -> None:
             f"It is unknown whether a guest is running on {node}, because this account has NoAccess on {path}."
             f" Delegate the task to {node}, so that its shell can be asked."
         )
+
+
+def require_idle(session: Session, node: str) -> list[str]:
+    """Refuse to reboot a node that a task still needs after a minute. Return a warning if that is unknown.
+
+    :raises Blocked: the reboot would damage a task.
+    """
+    clock, busy = session.clock, TaskList()
+
+    def is_idle() -> bool:
+        nonlocal busy
+        busy = tasks_needing(session, [node])
+        return not busy
+
+    if not recent_rights(session).may("/", "Sys.Audit"):
+        return [f"It is unknown whether tasks were running on {node}, because Sys.Audit on / is missing."]
+    if not wait(is_idle, clock, clock.monotonic() + SHORT_TASK_S, 5.0, lambda: f"{node}: {describe_tasks(busy)}"):
+        raise Blocked(
+            f"{node} cannot reboot, because {describe_tasks(busy)}. Wait for that,"
+            f" such as with pve.mobility.cluster_ready (without: [{node}], and a timeout).",
+            tasks=[task.upid for task in busy],
+        )
+    return []
 
 
 def restart_node(session: Session, node: str, host: Host | None = None, check: bool = False) -> None:

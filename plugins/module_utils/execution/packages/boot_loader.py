@@ -22,6 +22,10 @@ _SYSTEMD = frozenset({SYSTEMD_BOOT, "systemd-boot-efi", _BOOTCTL})
 _ALL = _GRUB_BIOS | _GRUB_UEFI | _SIGNED | _SYSTEMD
 
 
+def boots_with_uefi(host: Host) -> bool:
+    return not host.run(("cat", "/sys/firmware/efi/fw_platform_size"))[0].rc
+
+
 def require_boot_loader(host: Host, node: str, before: Collection[str], after: Collection[str]) -> None:
     """Check that an upgrade removes no package of the boot loader that the node uses.
 
@@ -30,14 +34,15 @@ def require_boot_loader(host: Host, node: str, before: Collection[str], after: C
     removed = _ALL.intersection(before).difference(after)
     if not removed:
         return
-    firmware, partitions, current, secure_boot = host.run(
-        ("cat", "/sys/firmware/efi/fw_platform_size"),
+    partitions, current, secure_boot = host.run(
         ("proxmox-boot-tool", "status"),
         ("bootctl", "status"),
         ("mokutil", "--sb-state"),
     )
     configured = " ".join(re.findall(r"is configured with: (.*)", partitions.text))
-    needed = set(_GRUB_BIOS) if firmware.rc else _uefi_boot_packages(configured, current.text, secure_boot.text)
+    needed = (
+        _uefi_boot_packages(configured, current.text, secure_boot.text) if boots_with_uefi(host) else set(_GRUB_BIOS)
+    )
     if needed.isdisjoint({*before, *after}):
         # The node boots somehow, so whatever it has may be what it uses.
         needed = set(_ALL)

@@ -11,6 +11,7 @@ from ...api.errors import MobilityError
 from ..node.health import NOT_FOUND
 from ..node.host import Output
 
+CHECK = "dkms"
 STATUS = ("dkms", "status")
 
 _INSTALLED = re.compile(r"^([\w.+-]+)(?:/|, )[^,\s]+, ([^,\s]+), [^:\s]+: installed", re.M)

@@ -18,7 +18,6 @@ from ...common.quantity import join_with_and, singular_or_plural
 from ...model.software.apt_sources import ENTERPRISE, ENTERPRISE_DISABLED, OLD, convert_sources, uses_release
 from ...model.software.backports import PINNING_TOOL, PORTS_BY_KIND
 from .apt import Apt, InstalledPackages
-from .boot_loader import SYSTEMD_BOOT
 from .checklist import ACCEPT, checklist, is_accepted
 
 _TRIAL = "/var/cache/pve-mobility"
@@ -38,12 +37,6 @@ def require_fit_for_nine(session: Session, apt: Apt, installed: InstalledPackage
     except Blocked as refusal:
         refusal.details["notes"] = [*notes, *refusal.details.get("notes", ())]
         raise
-    if SYSTEMD_BOOT in installed.versions and not is_accepted(SYSTEMD_BOOT, accept):
-        notes.append(
-            "It has the package systemd-boot. With UEFI, pve8to9 fails for that once Proxmox VE 9 is installed, and the"
-            " upgrade stops before the restart so that you can remove it. To remove it after the last node instead, add"
-            f" accept_checks={ACCEPT}{SYSTEMD_BOOT}."
-        )
     if "proxmox-backup-server" in installed.versions:
         notes.append("It also runs Proxmox Backup Server, which goes from 3 to 4 with it. Read what pbs3to4 reports.")
     return notes

@@ -30,7 +30,7 @@ from ...work.engine import wait
 from ...work.report import SILENT, Report
 from ..node.ceph import read_ceph_of
 from ..node.host import Host
-from . import checked, dkms, major
+from . import checked, major, obstacles
 from .apt import CHECK_SOURCES, Apt, InstalledPackages, PackageChange, PendingUpgrade
 from .checklist import checklist, checklist_before_restart, is_step_to_nine
 from .goal import choose_ceilings
@@ -39,8 +39,6 @@ from .job import POLL, InstallJob
 from .old_code import kernel_reasons, read_running_code
 from .selection import NEWEST, Selection
 from .space import require_space
-
-_CEPH_PACKAGES = ("ceph-base", "ceph-osd", "ceph-mon", "ceph-mgr", "ceph-mds", "ceph")
 
 
 @dataclass(frozen=True, slots=True)
@@ -212,13 +210,6 @@ class NodePackages:
             )
         if removed := [change.name for change in pending.changes if change.new is None]:
             self.notes.append(f"The upgrade removes packages: {format_short_list(removed, 10)}.")
-        for change in pending.changes:
-            old, new = ((version or "").partition(".")[0] for version in (change.old, change.new))
-            if change.name in _CEPH_PACKAGES and old and new and old != new:
-                self.notes.append(
-                    f"Ceph goes from release {old} to {new}, which needs all monitors restarted before any OSD. This"
-                    " upgrade goes node by node: upgrade Ceph first, by the guide of Proxmox."
-                )
         if pending.changes:
             self.notes += require_space(apt, pending)
             if fetch and not installed.unfinished:
@@ -383,8 +374,10 @@ class NodePackages:
                 f"Kernel {next_kernel} is pinned, so no newer one boots (proxmox-boot-tool kernel unpin)."
             )
         after = before.after(changes)
-        if foreseen and "dkms" in after and next_kernel not in ("", code.kernel):
-            self._warn_of_modules(code.kernel, next_kernel, after)
+        ahead = []
+        if foreseen or not request.run_id:
+            ahead = self._find_obstacles(before, changes, version, (code.kernel, next_kernel))
+        self.notes += [item.message for item in ahead]
         if code.problem:
             self.notes.append(f"It is unknown which services run old code, because needrestart fails: {code.problem}.")
         # Every program of the node is replaced then, whichever kernel it boots.
@@ -424,27 +417,25 @@ class NodePackages:
             "kernel": code.kernel,
             "next_kernel": next_kernel,
             "packages": [asdict(change) for change in changes],
+            "obstacles": [asdict(item) for item in ahead],
             "kept_files": [],
             "notes": list(dict.fromkeys(self.notes)),
             "log": None,
         }
 
-    def _warn_of_modules(self, running: str, next_kernel: str, packages: Versions) -> None:
-        """Add a note if DKMS cannot build modules for the next kernel because its headers are missing.
-
-        The user's own tasks may still build them, so only the check before the restart refuses.
-        """
-        node = self.request.node
-        status = self.apt.host.run(dkms.STATUS)[0]
-        if status.rc or dkms.has_headers(next_kernel, packages):
-            return
-        built = dkms.modules_for(next_kernel, status, node)
-        if missing := [name for name in dkms.modules_for(running, status, node) if name not in built]:
-            self.notes.append(
-                f"DKMS cannot build {format_short_list(missing)} for kernel {next_kernel} without its headers, so the"
-                " upgrade would stop before the restart. Install headers first"
-                " (apt-get install proxmox-default-headers)."
-            )
+    def _find_obstacles(
+        self, before: InstalledPackages, changes: list[PackageChange], version: str, kernels: tuple[str, str]
+    ) -> list[obstacles.Obstacle]:
+        """Return what would stop an upgrade after these changes, unless the user accepts it."""
+        host, accept = self.apt.host, self.request.accept_checks
+        after = before.after(changes)
+        found = list(obstacles.new_ceph_release(changes)) if self.request.reboot != "never" else []
+        if "dkms" in after:
+            installs = [change.name for change in changes]
+            found += obstacles.missing_modules(host, self.request.node, kernels, after, installs)
+        if is_step_to_nine(before.version, version):
+            found += obstacles.systemd_boot(host, before.versions, accept)
+        return obstacles.unaccepted(found, accept)
 
     def _ceph_needs_restart(self, before: InstalledPackages, changes: list[PackageChange]) -> bool:
         """Return whether Ceph's daemons on the node run, or will run, an older version than is installed.
@@ -452,10 +443,10 @@ class NodePackages:
         Packages of Ceph do not restart its daemons.
         """
         node, clock = self.request.node, self.session.clock
-        version = next((before.versions[name] for name in _CEPH_PACKAGES if name in before.versions), None)
+        version = next((before.versions[name] for name in obstacles.CEPH_PACKAGES if name in before.versions), None)
         if version is None:
             return False
-        updated = any(change.name in _CEPH_PACKAGES for change in changes)
+        updated = any(change.name in obstacles.CEPH_PACKAGES for change in changes)
         # The API of the node restarts during an installation.
         wait(lambda: self.session.get(f"/nodes/{node}/version"), clock, None, POLL, f"the API of {node}")
         try:

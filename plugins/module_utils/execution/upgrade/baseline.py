@@ -7,13 +7,15 @@ Each check that follows the installation either compares with the state before, 
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from functools import partial
 from typing import Any
 
-from ...api.errors import ApiError
+from ...api.errors import ApiError, Blocked
 from ...checks.pinned import STAY
+from ...common.grouped import group_by_key
 from ...common.ignoring import ignoring
+from ...common.quantity import format_short_list
 from ...model.state import ClusterState
 from ...planning.placement.plan import Fate, Plan, StepKind
 from ...planning.placement.policy import Pinned, Policy
@@ -26,11 +28,13 @@ from .readiness import require_ready
 from .run import UpgradeRun, UpgradeTask
 
 
-def refuse_late_failures(task: UpgradeTask, plan: Plan, state: ClusterState) -> None:
+def refuse_late_failures(task: UpgradeTask, plan: Plan, state: ClusterState, needs: Mapping[str, Any]) -> None:
     """Refuse the upgrade now if an existing problem would fail a check after an installation.
 
+    :param needs: the result of ``node_packages`` for each node.
     :raises Blocked: a check of the cluster fails.
     """
+    _refuse_obstacles(task, {name: needs.get(name, {}).get("obstacles") or () for name in plan.nodes})
     stopping = [stay.guest for stay in plan.stays if stay.fate is Fate.STOP]
     if plan.pinned == Pinned.AUTO.value or any(STAY in stay.findings for stay in plan.stays):
         # A disc must not come out for the first node, if the token cannot finish the work on the second.
@@ -41,6 +45,20 @@ def refuse_late_failures(task: UpgradeTask, plan: Plan, state: ClusterState) -> 
             require_no_unlisted_guests(task.session, step.node, task.host)
     if plan.nodes:
         require_ready(task, ["groups"], node=plan.nodes[0], accept=NODE_CHECKS)
+
+
+def _refuse_obstacles(task: UpgradeTask, by_node: Mapping[str, Iterable[Mapping[str, str]]]) -> None:
+    """Refuse what the updates would run into, unless the user's own tasks may still prevent that."""
+    if not {"before", "install"}.isdisjoint(task.request.hooks):
+        return
+    nodes_with = group_by_key(((row["check"], row["message"]), name) for name, rows in by_node.items() for row in rows)
+    if nodes_with:
+        causes = [f"{format_short_list(names)}: {message}" for (_check, message), names in nodes_with.items()]
+        accept = dict.fromkeys((*task.request.accept_checks, *(check for check, _message in nodes_with)))
+        raise Blocked(
+            f"The upgrade would stop halfway. {' '.join(causes)} To upgrade anyway, give"
+            f" accept_checks={','.join(accept)}."
+        )
 
 
 def remember_faults(run: UpgradeRun, name: str) -> None:

@@ -37,7 +37,7 @@ from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
 from ..snapshot.link_speeds import with_link_speeds
 from . import staying
 from .effect import old_vms
-from .readiness import wait_for_backups, wait_for_moves, wait_until_listed
+from .readiness import wait_for_moves, wait_for_tasks, wait_until_listed
 from .request import GUESTS_CHECK
 from .run import UpgradeRun
 from .serving import proofs_of
@@ -73,7 +73,7 @@ def drain_nodes(run: UpgradeRun, names: Sequence[str], plan: Plan | None) -> Non
             if error.details.get("casualties"):
                 raise
             # A backup that started meanwhile may lock a guest for longer than a move waits.
-            if not wait_for_backups(run.task, names) and not _failed_only_by_new_guests(error):
+            if not wait_for_tasks(run.task, names) and not _failed_only_by_new_guests(error):
                 raise
             wait_until_listed(run.task, _guests_still_active(error))
     for name in names:
@@ -287,7 +287,7 @@ def _warn(run: UpgradeRun, name: str, notes: list[str]) -> None:
 
 def _read_state_when_idle(run: UpgradeRun, homes: Mapping[int, str]) -> tuple[ClusterState, UpgradePolicy]:
     """Wait for backups and for these guests' moves to end, then return the cluster state and policy."""
-    wait_for_backups(run.task)
+    wait_for_tasks(run.task, all_backups=True)
     wait_for_moves(run.task, homes)
     state = with_link_speeds(run.session, collect_snapshot(run.session, SnapshotParts(EVERYTHING | {"history"})))
     policy = resolve_placement(run.request.policy(run.progress.choices, {}), state.guests, state.nodes)

@@ -21,7 +21,7 @@ from . import staying
 from .baseline import require_healthy_as_before
 from .effect import note_outstanding
 from .node_health import remember_health, require_health_restored, require_modules
-from .readiness import probe_node, require_dispensable, wait_for_backups
+from .readiness import RESTART_CHECKS, probe_node, require_dispensable, wait_for_tasks
 from .run import UpgradeRun
 from .versions import note_installed
 
@@ -140,8 +140,10 @@ def _restart_is_due(run: UpgradeRun, name: str) -> bool:
     node = run.progress.nodes[name]
     if _has_restarted(run, name):
         return False
-    wait_for_backups(run.task, [name])
-    require_dispensable(run.task, run.progress.open, ["quorum", "nodes", "ceph"])
+    # Either of the two may take long enough for the other to be out of date.
+    require_dispensable(run.task, run.progress.open, RESTART_CHECKS)
+    while wait_for_tasks(run.task, [name]):
+        require_dispensable(run.task, run.progress.open, RESTART_CHECKS)
     require_modules(run, name)
     require_no_guests(run.session, name, but=node.staying)
     if node.staying and "restart" in run.request.hooks:
@@ -199,6 +201,8 @@ def wait_until_back(run: UpgradeRun, name: str) -> None:
             f" pin the running kernel (proxmox-boot-tool kernel pin {back['kernel']})."
         )
     require_health_restored(run, name)
+    if not node.restarted_at:
+        require_modules(run, name)
     newest = node.versions.get(KERNEL, back["kernel"])
     if node.restarted_at and newest != back["kernel"] and progress.nodes_at(NodeStep.WAITING):
         run.warn(

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Compares a node's links, ports, paths, pools, keys and DKMS modules before and after its upgrade."""
+"""Compares what a node has before and after its upgrade: links, disks, keys, storages, services, DKMS modules."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ from ...work.engine import wait
 from ..node.health import LostPart, find_lost_parts, unreadable_checks
 from ..node.keys import LIST_KEYS, keys_baseline, lost_keys, unloaded_keys
 from ..node.own_parts import ALL_COMMANDS, HealthReading
+from ..node.provided import lost_provided, read_provided
 from ..packages import dkms
-from .request import DKMS_CHECK
 from .run import UpgradeRun
 
 RECOVER_S = 180.0
@@ -36,10 +36,11 @@ def remember_health(run: UpgradeRun, name: str) -> None:
     for check, why in unreadable_checks(outputs[:-1]).items():
         if check not in accept and not (check == "links" and alone):
             run.warn(name, f"Its {check} will not be compared after the upgrade, because they are unknown: {why}.")
-    if DKMS_CHECK not in accept:
+    if dkms.CHECK not in accept:
         # The update of a module removes its build for the running kernel.
         node.modules = tuple(dkms.modules_for(kernel.text.strip(), status, name))
-    node.health = {**HealthReading(outputs).baseline(), **keys_baseline(keys)}
+    provided = run.session.retry(lambda: read_provided(run.session, name))
+    node.health = {**HealthReading(outputs).baseline(), **keys_baseline(keys), **provided}
 
 
 def require_modules(run: UpgradeRun, name: str) -> None:
@@ -48,27 +49,27 @@ def require_modules(run: UpgradeRun, name: str) -> None:
     :raises Blocked: the kernel that would boot lacks such a module.
     """
     accept = run.request.accept_checks
-    if DKMS_CHECK in accept:
+    if dkms.CHECK in accept:
         return
     running, listing, status = run.host.run(("uname", "-r"), ("proxmox-boot-tool", "kernel", "list"), dkms.STATUS)
     needed = {*run.progress.nodes[name].modules, *dkms.modules_for(running.text.strip(), status, name)}
     # The operator may have pinned another kernel since the installation.
     kernel = kernel_to_boot(listing.text) or running.text.strip()
     built = dkms.modules_for(kernel, status, name)
-    missing = sorted(module for module in needed if module not in built and f"{DKMS_CHECK}:{module}" not in accept)
+    missing = sorted(module for module in needed if module not in built and f"{dkms.CHECK}:{module}" not in accept)
     if missing:
         raise Blocked(
-            f"{name} is not restarted, because kernel {kernel} lacks the DKMS"
+            f"{name} must not reboot, because kernel {kernel} lacks the DKMS"
             f" {singular_or_plural(missing, 'module', 'modules')} {format_short_list(missing)}. Build"
             f" {singular_or_plural(missing, 'it', 'them')} (apt-get install proxmox-headers-{kernel} && dkms"
             f" autoinstall -k {kernel}), or pin a kernel that has"
             f" {singular_or_plural(missing, 'it', 'them')}, or accept that with"
-            f" accept_checks={','.join(f'{DKMS_CHECK}:{module}' for module in missing)}."
+            f" accept_checks={','.join(f'{dkms.CHECK}:{module}' for module in missing)}."
         )
 
 
 def require_health_restored(run: UpgradeRun, name: str) -> None:
-    """Wait until all links, ports, paths, pools and keys that worked on the node work again.
+    """Wait until all parts that worked on the node work again.
 
     The task may be delegated to any node.
 
@@ -95,6 +96,7 @@ def require_health_restored(run: UpgradeRun, name: str) -> None:
         unused = [part for part in lost if now.not_attached(part.part, storages, name)]
         lost = [part for part in lost if part not in unused]
         lost += lost_keys(before, keys, storages, name, run.request.accept_checks)
+        lost += lost_provided(run.session, run.host, name, before, run.request.accept_checks)
         return not lost
 
     until = clock.monotonic() + min(RECOVER_S, run.request.back_timeout)

@@ -12,25 +12,23 @@ from zoneinfo import ZoneInfo
 
 from ...api.errors import ApiError, Blocked, Conflict, Invalid, MobilityError, TimedOut
 from ...api.read import replication_on
-from ...api.task_list import (
-    BACKUP,
-    cluster_tasks,
-)
+from ...api.task_list import BACKUP, TaskList
 from ...common.ignoring import ignoring, log_ignored
-from ...common.propstring import natural_sort_key
 from ...common.quantity import format_duration, format_short_list
 from ...model.ha.manager import MOVING
 from ...planning.upgrade.next_step import NodeSeen
 from ...planning.upgrade.window import Window, parse_window
 from ...work.engine import wait
 from ..node import ready
+from ..node.busy import check_of, describe_tasks, tasks_needing
 from ..replication.writes import run_soon
 from .request import is_own_check
 from .run import KIND, UpgradeTask
 
-BACKUP_POLL_S = 15.0
+TASK_POLL_S = 15.0
 SLOW_LIST_S = 120.0
 """Seconds to wait for the list of guests. A storage that does not answer delays pvestatd, which fills the list."""
+RESTART_CHECKS = ("quorum", "nodes", "ceph")
 ALL_BUT_CEPH = tuple(name for name in ready.CHECKS if name != "ceph")
 """The checks of ``cluster_ready`` without Ceph. Whether Ceph can do without a node matters only if it restarts."""
 
@@ -38,10 +36,11 @@ ALL_BUT_CEPH = tuple(name for name in ready.CHECKS if name != "ceph")
 def require_ready(task: UpgradeTask, checks: Sequence[str] = ready.CHECKS, **options: Any) -> dict[str, Any]:
     """Run ``cluster_ready``, wait for problems that pass by themselves, and return its result.
 
-    Backups, and what the user accepts, are not checked.
+    Tasks, and what the user accepts, are not checked.
     """
     accept = [name for name in task.request.accept_checks if not is_own_check(name)]
-    accept.append("backups")
+    options["ignored"] = [*options.get("ignored", ()), *filter(is_own_check, task.request.accept_checks)]
+    accept += ["backups", "tasks"]
     accept += options.get("accept", ())
     wanted = ready.from_options({**options, "checks": list(checks), "accept": accept})
     wanted = replace(wanted, accept_option="accept_checks", first_runs=not wanted.timeout)
@@ -112,38 +111,42 @@ def refuse_other_work(task: UpgradeTask, nodes: Collection[str] = ()) -> None:
             )
 
 
-def nodes_with_running_backup(task: UpgradeTask) -> list[str]:
-    """Return the nodes on which a backup is running, unless the user accepts that."""
-    if "backups" in task.request.accept_checks:
-        return []
-    listed = task.session.retry(lambda: cluster_tasks(task.session.get))
-    return sorted({backup.node for backup in listed.of_type(BACKUP).running()}, key=natural_sort_key)
+def tasks_in_the_way(task: UpgradeTask, rebooting: Collection[str], *, all_backups: bool) -> TaskList:
+    """Return the tasks that a reboot of these nodes would damage, unless the user accepts that.
+
+    :param all_backups: whether to add the backups of the other nodes, which lock their guests.
+    """
+    session = task.session
+    found = session.retry(lambda: tasks_needing(session, rebooting)) if rebooting else TaskList()
+    backups = session.retry(lambda: tasks_needing(session, None)).of_type(BACKUP) if all_backups else TaskList()
+    return TaskList(row for row in dict.fromkeys((*found, *backups)) if check_of(row) not in task.request.accept_checks)
 
 
-def wait_for_backups(task: UpgradeTask, nodes: Collection[str] | None = None, until: int | None = None) -> bool:
-    """Wait until no backup runs on the nodes, by default on any. Return whether one did.
+def wait_for_tasks(
+    task: UpgradeTask, rebooting: Collection[str] = (), *, all_backups: bool = False, until: int | None = None
+) -> bool:
+    """Wait for the result of :func:`tasks_in_the_way`. Return whether there was such a task.
 
     :param until: Unix time at which the window closes, and waiting is of no use.
-    :raises TimedOut: a backup is still running after ``backup_timeout``.
+    :raises TimedOut: a task is still running after ``backup_timeout``.
     """
-
-    def busy_nodes() -> list[str]:
-        """Return those of the nodes on which a backup is running."""
-        return [name for name in nodes_with_running_backup(task) if nodes is None or name in nodes]
+    busy = tasks_in_the_way(task, rebooting, all_backups=all_backups)
+    if not busy:
+        return False
 
     def is_wait_over() -> bool:
-        """Return whether the backups have ended or the window has closed."""
-        return not busy_nodes() or (until is not None and task.records.now() >= until)
+        """Return whether the tasks have ended or the window has closed."""
+        nonlocal busy
+        busy = tasks_in_the_way(task, rebooting, all_backups=all_backups)
+        return not busy or (until is not None and task.records.now() >= until)
 
-    if not (names := busy_nodes()):
-        return False
     clock, timeout = task.session.clock, task.request.backup_timeout
-    what = f"the backup on {format_short_list(names)}"
-    task.report.say(f"Waiting up to {format_duration(timeout)} for {what}")
-    if not wait(is_wait_over, clock, clock.monotonic() + timeout, BACKUP_POLL_S, what):
+    task.report.say(f"Waiting up to {format_duration(timeout)}, because {describe_tasks(busy)}")
+    if not wait(is_wait_over, clock, clock.monotonic() + timeout, TASK_POLL_S, lambda: f"task {busy[0].upid}"):
+        checks = ",".join(dict.fromkeys(map(check_of, busy)))
         raise TimedOut(
-            f"A backup is still running on {format_short_list(busy_nodes() or names)} after {format_duration(timeout)}."
-            " Wait until it has finished, or raise rolling_upgrade_backup_timeout."
+            f"After {format_duration(timeout)}, {describe_tasks(busy)}. Wait until that has finished, raise"
+            f" rolling_upgrade_backup_timeout, or accept that it fails with accept_checks={checks}."
         )
     return True
 

@@ -25,12 +25,12 @@ from ..move.safeguards import Safeguards
 from ..node import health
 from ..node.keys import KEYS_CHECK
 from ..node.ready import CHECKS, NODE_CHECKS, SPARE
+from ..packages import dkms
 from ..packages.checklist import is_acceptance
 from .policy import upgrade_policy
 
 GUESTS_CHECK = "guests"
-DKMS_CHECK = "dkms"
-PART_CHECKS = (*health.COMMANDS, KEYS_CHECK, DKMS_CHECK)
+PART_CHECKS = (*health.COMMANDS, KEYS_CHECK, dkms.CHECK)
 """The checks that are accepted as a whole, or for one part, such as ``ports:bond0``."""
 NEWEST = "newest"
 _BUILT_IN_TASKS = {"before": "", "install": "install.yml", "restart": "restart.yml", "after": ""}
@@ -97,7 +97,8 @@ class UpgradeRequest:
 
 def is_own_check(name: str) -> bool:
     """Whether an entry of ``accept_checks`` is for the upgrade itself, and not for ``cluster_ready``."""
-    return name == GUESTS_CHECK or name.partition(":")[0] in PART_CHECKS or is_acceptance(name)
+    check, _colon, part = name.partition(":")
+    return name == GUESTS_CHECK or check in PART_CHECKS or (check in NODE_CHECKS and bool(part)) or is_acceptance(name)
 
 
 def from_variables(variables: Mapping[str, Any], explicit: Collection[str] = ()) -> UpgradeRequest:

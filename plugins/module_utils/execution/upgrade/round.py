@@ -25,17 +25,17 @@ from . import batches, drain_hooks, guests, moves, service, staying, versions
 from .baseline import remember_faults, require_healthy_as_before
 from .readiness import (
     ALL_BUT_CEPH,
+    RESTART_CHECKS,
     probe_node,
     require_dispensable,
     require_ready,
     retry_replication,
-    wait_for_backups,
+    wait_for_tasks,
     window_of,
 )
 from .run import UpgradeRun
 from .serving import remember_serving, require_serving
 
-_RESTART_CHECKS = ("quorum", "nodes", "ceph")
 _ANSWER_S = 60.0
 """Seconds to wait for the answer of a node that is expected to be up."""
 
@@ -101,7 +101,8 @@ def _choose_round(run: UpgradeRun, plan: Plan, began: int) -> list[Step]:
     steps = next_round(plan.steps, waiting, window.nodes_left(started))
     if not steps:
         raise Invalid(f"The plan is no longer in the journal {task.journal_path}.")
-    wait_for_backups(task, until=window.until)
+    rebooting = [step.node for step in steps if step.kind is StepKind.UPGRADE]
+    wait_for_tasks(task, rebooting, all_backups=True, until=window.until)
     # A node that is in maintenance mode before the upgrade has touched it is somebody else's.
     require_ready(task, ["nodes"])
     if len(steps) > 1:
@@ -168,9 +169,9 @@ def _resume_round(run: UpgradeRun) -> None:
             for name in names:
                 require_healthy_as_before(run, name, [], timeout=run.request.back_timeout)
             versions.require_offered(run, [name for name in names if not progress.nodes[name].modified])
-            wait_for_backups(task, names)
+            wait_for_tasks(task, names)
             if any(progress.nodes[name].empties for name in names):
-                require_dispensable(task, progress.open, _RESTART_CHECKS)
+                require_dispensable(task, progress.open, RESTART_CHECKS)
             guests.remember_running(run, names)
 
 
@@ -200,7 +201,7 @@ def allow_restarts(run: UpgradeRun) -> None:
     progress = run.progress
     for name in progress.nodes_at(NodeStep.RESTART):
         with run.failing(name):
-            wait_for_backups(run.task, [name])
+            wait_for_tasks(run.task, [name])
             # If the plan has not foreseen this restart, the next run empties the node.
             foreseen = progress.nodes[name].empties
             progress.nodes[name].empties = True
@@ -212,7 +213,7 @@ def allow_restarts(run: UpgradeRun) -> None:
             service.handle_onboot(run, name)
     if names := progress.nodes_at(NodeStep.RESTART):
         with run.failing(*names):
-            require_dispensable(run.task, progress.open, _RESTART_CHECKS)
+            require_dispensable(run.task, progress.open, RESTART_CHECKS)
             now = run.task.records.now()
             for name in names:
                 progress.nodes[name].restarted_at = progress.nodes[name].restarted_at or now

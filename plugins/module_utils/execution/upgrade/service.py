@@ -27,7 +27,7 @@ from ..power.recorded import guest_row, start_stopped
 from ..power.shutdown import killed_error, was_killed
 from ..selector import Selector
 from ..snapshot.collect import SnapshotParts, collect_snapshot
-from .readiness import wait_for_backups
+from .readiness import wait_for_tasks
 from .request import GUESTS_CHECK
 from .run import UpgradeRun
 from .serving import proofs_after
@@ -225,7 +225,7 @@ def restore_onboot(run: UpgradeRun, name: str) -> None:
 
 def _set_onboot(run: UpgradeRun, guest: Guest, value: bool) -> None:
     if guest.lock == "backup":
-        wait_for_backups(run.task, [guest.node])
+        wait_for_tasks(run.task, [guest.node])
     run.require_lease()
     # The lock of a hibernated VM protects its hardware and disks, and only root may skip it.
     hibernated = guest.condition is Condition.HIBERNATED

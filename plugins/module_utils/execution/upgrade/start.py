@@ -39,6 +39,7 @@ from ..guest.debts import review
 from ..locate import find_node
 from ..move.pause_limit import require_pauses_within_limit
 from ..move.policy import require_stay_matches
+from ..node.busy import describe_tasks
 from ..node.ready import NODE_CHECKS
 from ..packages import major
 from ..packages.apt import Apt
@@ -50,9 +51,9 @@ from .baseline import refuse_late_failures
 from .policy import NEEDS, require_complete_snapshot
 from .readiness import (
     ALL_BUT_CEPH,
-    nodes_with_running_backup,
     refuse_other_work,
     require_ready,
+    tasks_in_the_way,
     wait_for_moves,
     window_of,
 )
@@ -259,8 +260,7 @@ def _make_plan(
     if may_move:
         state = with_link_speeds(task.session, state)
     state = after_temporary_tasks(state)
-    if busy := nodes_with_running_backup(task):
-        task.report.say(f"A backup is running on {format_short_list(busy)}. No node starts before it has finished.")
+    if "backups" not in task.request.accept_checks:
         state = replace(state, tasks=tuple(row for row in state.tasks if row.type != "vzdump"))
     wanted = _needs_for_planner(task, earlier, state, needs)
     done = earlier.nodes_at(NodeStep.DONE) if earlier else []
@@ -291,6 +291,9 @@ def _make_plan(
             " download.",
             "yellow",
         )
+    rebooting = [step.node for step in new_plan.steps if step.kind is StepKind.UPGRADE and not step.skipped]
+    if new_plan.nodes and (busy := tasks_in_the_way(task, rebooting, all_backups=True)):
+        task.report.say(f"The upgrade may have to wait, because {describe_tasks(busy)}.")
     for text in terraform_warnings(new_plan, state, policy.judge.placement):
         task.report.say(text, "yellow")
     for found in flooding_findings(new_plan, new_plan.moves, state, policy.judge):
@@ -301,7 +304,7 @@ def _make_plan(
         )
     max_pause = task.request.options.get("max_pause") or 0.0
     require_pauses_within_limit(state, new_plan.moves, max_pause, policy.judge.accept)
-    refuse_late_failures(task, new_plan, state)
+    refuse_late_failures(task, new_plan, state, needs)
     return new_plan
 
 

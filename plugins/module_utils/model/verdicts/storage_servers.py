@@ -15,6 +15,7 @@ from dataclasses import dataclass
 from ..cluster.resources import Guest
 from ..state import ClusterState
 from ..storage.disk import DiskKind
+from ..storage.storages import Storage
 
 _WITH_PORT = re.compile(r"\[(.+)\](?::\d+)?|([^:]+):\d+")
 
@@ -56,6 +57,11 @@ def storages_served_by_guest(state: ClusterState, guest: Guest, *, ask_agent: bo
     if found or not candidates or not ask_agent or not config.agent:
         return found
     return _served_by(candidates, state.agent_addresses(guest))
+
+
+def is_served_by(storage: Storage, names: Iterable[str]) -> bool:
+    """Return whether an enabled storage has one of these names or addresses as its server."""
+    return not storage.disabled and bool(storage.server and _served_by({storage.id: _host(storage.server)}, names))
 
 
 def storages_with_disks(state: ClusterState, guest: Guest) -> frozenset[str]:
