@@ -92,7 +92,8 @@ def _reason_to_use_other_machine(setup: TaskSetup) -> str | None:
     except MobilityError as error:
         log_ignored(error)
         return f"the controller cannot use the API ({error.message.rstrip('.')})"
-    if setup.names_api_host and not setup.is_delegated and not setup.files:
+    # Without a check of its certificate, whatever has that address in the controller's network may have answered.
+    if setup.names_api_host and setup.options["validate_certs"] and not setup.is_delegated and not setup.files:
         return None
     return _reason_by_kind_of_host(setup, session)
 
@@ -105,8 +106,11 @@ def _reason_by_kind_of_host(setup: TaskSetup, session: Session) -> str | None:
         if not setup.names_api_host and _can_use_own_api(host, setup.python):
             return "the play names no api_host, and the node can use its own API"
     except Conflict:
-        # The variables of the shell are about one cluster, and the play is about another one.
-        return None if setup.names_api_host else "it is a node of another cluster than the environment names"
+        if not setup.names_api_host:
+            # The variables of the shell are about one cluster, and the play is about another one.
+            return "it is a node of another cluster than the environment names"
+        if not setup.options["validate_certs"]:
+            return "from the controller, api_host leads to another cluster than that of this node"
     except Invalid:
         if setup.is_delegated or setup.files:
             return "the task is delegated to it" if setup.is_delegated else f"the task names the file {setup.files[0]}"
