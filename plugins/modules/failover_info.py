@@ -17,6 +17,8 @@ description:
   - Templates are not included.
   - A guest is ok only if another node has all of its data and the guest can start there. It is not ok if the copy lacks
     a disk, if the guest uses a device or medium of its node, or if something could not be read.
+  - It is not ok either if its disks are on the nodes' own Ceph, and that is not healthy or cannot do without its node.
+    An HA-managed guest cannot start on a node whose C(pve-ha-lrm) does not run.
   - The HA manager checks none of this before it recovers a guest.
   - With O(rpo), a guest is also not ok if it would lose more than that. The module does not fail because of this; the
     playbook C(pve.mobility.failover_check) does.
@@ -26,7 +28,7 @@ notes:
   - An offline node cannot report its jobs or the configurations of its guests. O(node_facts) of the targets provide
     both. O(previous) only provides the maximum age of the copies, which is not enough for a guest to be ok.
   - This costs as many requests as M(pve.mobility.replication_info), plus one for each guest and one for each storage
-    with backups.
+    with backups, and seven for Ceph.
 extends_documentation_fragment:
   - pve.mobility.api
   - pve.mobility.attributes.info
@@ -45,7 +47,7 @@ options:
       applies.
     type: dict
   require_ha:
-    description: Whether a guest is also not ok if the HA manager might start it on a node without a copy.
+    description: Whether a guest is also not ok if HA might recover it to a node without a copy or C(pve-ha-lrm).
     type: bool
     default: false
   require_backup:

@@ -225,6 +225,8 @@ node_failures:
     no_room: {description: Number of guests that do not fit into the memory of the others., type: int, sample: 1}
     cannot_start: {description: Number of guests that start on no other node., type: int, sample: 2}
     unknown: {description: Number of guests of which too little is known., type: int, sample: 0}
+    others_hang: {description: Number of guests of other nodes whose disks on Ceph would hang., type: int, sample: 0}
+    others_unknown: {description: Number of guests of other nodes whose disks on Ceph may hang., type: int, sample: 0}
     loss_s: {description: Seconds of work that a guest that starts again loses at most., type: int, sample: 840}
     guests:
       description:

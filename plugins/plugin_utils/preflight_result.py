@@ -65,6 +65,8 @@ def _node_failure(item: NodeFailure) -> dict[str, Any]:
         "quorate": item.quorate,
         **{fate.value: fates[fate] for fate in RestartFate},
         "by_hand": sum(not restart.by_ha and restart.fate is RestartFate.STARTS for restart in item.restarts),
+        "others_hang": sum(len(guests) for loss, guests in item.hanging.items() if loss.certain),
+        "others_unknown": sum(len(guests) for loss, guests in item.hanging.items() if not loss.certain),
         "loss_s": max(losses, default=0),
         "guests": [
             {

@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.collect import EVERYTHING
 from ansible_collections.pve.mobility.plugins.module_utils.planning.failover.node_failure import (
     NodeFailures,
     Restart,
@@ -85,7 +86,7 @@ def outcome(lab: Lab, restart: Restart, failed: str) -> str | None:
 @pytest.mark.parametrize("seed", range(6))
 def test_guests_start_where_it_was_foretold(seed: int) -> None:
     lab = start(seed)
-    failures = NodeFailures(MoveBuilder(snapshot(lab, "pve1"), Options()))
+    failures = NodeFailures(MoveBuilder(snapshot(lab, "pve1", EVERYTHING | {"ceph"}), Options()))
     wrong = []
     for node in lab.cluster.nodes:
         lab = start(seed)

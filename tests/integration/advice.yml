@@ -117,7 +117,6 @@ execution/executor/maintenance.py:
   ha-manager crm-command node-maintenance: sent
 execution/node/ceph.py:
   ceph -s: looks
-  ceph health: looks
   ceph osd pool: looks
   pveceph mds: test_advice_nodes::test_ceph_that_cannot_spare_a_daemon[metadata]
   pveceph mon create: test_advice_nodes::test_ceph_that_cannot_spare_a_daemon[monitor]
@@ -255,6 +254,10 @@ model/zfs/datasets.py:
 model/records/left_behind.py:
   ha-manager groupset --nofailback: test_advice_nodes::test_a_group_whose_failback_would_overwrite_old_disks
   ha-manager set --failback: test_recover_node::test_failback_is_announced_with_the_command_that_keeps_the_old_disks
+model/cluster/ceph.py:
+  ceph -s: looks
+  ceph health: looks
+  systemctl status: looks
 model/cluster/move_failure.py:
   dmsetup remove: test_field_cases::test_an_old_mapping_of_lvm_is_named_and_removed
   pvecm updatecerts: test_field_cases::test_a_damaged_key_of_root_is_named_and_replaced test_field_cases::test_a_key_that_was_not_published

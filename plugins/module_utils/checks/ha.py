@@ -96,9 +96,9 @@ def check_ha_manager_state(move: MoveFacts) -> Iterator[Finding]:
         )
     silent = move.state.ha.silent if move.state.ha is not None else ()
     if move.target.name in silent:
-        yield _silent_finding(move.target.name, f"nothing would start {guest.sid} there")
+        yield silent_lrm_finding(move.target.name, f"nothing would start {guest.sid} there")
     elif guest.node in silent and state != "freeze":
-        yield _silent_finding(guest.node, f"nothing would move {guest.sid} away")
+        yield silent_lrm_finding(guest.node, f"nothing would move {guest.sid} away")
 
 
 def check_resource_managers(scope: Scope) -> Iterator[Finding]:
@@ -106,12 +106,13 @@ def check_resource_managers(scope: Scope) -> Iterator[Finding]:
     state = scope.state
     if state.ha is not None and state.ha_resources and scope.only_nodes is None:
         for node in state.ha.silent:
-            yield replace(_silent_finding(node, "guests that HA recovers there stay off"), severity=Severity.WARN)
+            yield replace(silent_lrm_finding(node, "guests that HA recovers there stay off"), severity=Severity.WARN)
 
 
-def _silent_finding(node: str, harm: str) -> Finding:
+def silent_lrm_finding(node: str, harm: str) -> Finding:
+    """Return the finding for a node whose pve-ha-lrm has stopped, or has never run."""
     return NODE_STATE.found(
-        f"the HA resource manager of {node} has stopped reporting, so {harm}",
+        f"the HA resource manager of {node} does not report, so {harm}",
         f"enable and start the service pve-ha-lrm on {node}",
         node=node,
         state="silent",

@@ -18,6 +18,8 @@ CHANGE_RULE = "let the HA rule allow another node"
 OTHER_SERVER = "move the disks to a storage that does not depend on one node"
 PROVIDE = "give another node what the guest needs, or remove that from the guest"
 LIMIT_HA = "limit HA to nodes on which the guest can start"
+CEPH_REDUNDANCY = "give each Ceph pool a size above its min_size, and run three monitors, all on different nodes"
+CEPH_HEALTH = "make Ceph healthy and readable, or mute its harmless health checks, and check again"
 NO_ROOM = Kind("failover-no-room", Severity.WARN, "add memory or a node, or decide which guests can stay off")
 UNKNOWN = Kind("failover-unknown", Severity.INFO, "fix what could not be read, and check again")
 
@@ -29,6 +31,18 @@ def no_quorum_finding(node: str, certain: bool) -> Finding:
     """
     but = "" if certain else ", unless it has a QDevice"
     return QUORUM.found(f"if {node} fails, the cluster loses its quorum{but}, and no guest can be started", node=node)
+
+
+def ceph_hang_finding(node: str, guests: Sequence[Guest], why: str, *, certain: bool) -> Finding:
+    """Return the warning that guests of other nodes lose their disks on Ceph if this node fails, or may."""
+    kind, verb, remedy = (NO_START, "would", CEPH_REDUNDANCY) if certain else (UNKNOWN, "may", CEPH_HEALTH)
+    return kind.found(
+        f"if {node} fails, the disks of {format_count(len(guests), 'guest')} on other nodes {verb} hang: {why}",
+        remedy,
+        severity=Severity.WARN,
+        node=node,
+        guests=[guest.vmid for guest in guests],
+    )
 
 
 def not_restarted_finding(kind: Kind, node: str, guests: Sequence[tuple[Guest, str]], remedy: str = "") -> Finding:

@@ -15,14 +15,20 @@ from .columns import fitted, table_row, wrapped
 HEADS = ("If it fails", "Its guests start", "Started by hand", "Stay down", "Work lost")
 MOST = 4
 """Nodes that are named on which guests of another would start; more are counted."""
-_MISSING = {"cannot_start": "cannot start elsewhere", "no_room": "for lack of memory", "unknown": "not judged"}
+_MISSING = {
+    "cannot_start": "cannot start elsewhere",
+    "no_room": "for lack of memory",
+    "unknown": "not judged",
+    "others_hang": "on other nodes (Ceph)",
+    "others_unknown": "on other nodes not judged (Ceph)",
+}
 
 
 def answer(failures: Sequence[Mapping[str, Any]]) -> str:
     """Return the result in one sentence; empty if no node was judged."""
     if not failures:
         return ""
-    down = [row for row in failures if row["cannot_start"] or row["no_room"]]
+    down = [row for row in failures if _down(row)]
     unsure = [row for row in failures if _mood(row) != "good"]
     if not unsure:
         if by_hand := max(row["by_hand"] for row in failures):
@@ -33,7 +39,7 @@ def answer(failures: Sequence[Mapping[str, Any]]) -> str:
     which = "any node" if 1 < len(names) == len(failures) else which
     if not down:
         return f"It is unknown whether all guests would start again if {which} fails."
-    most = max(row["cannot_start"] + row["no_room"] for row in down)
+    most = max(map(_down, down))
     return f"If {which} fails, {'up to ' * (len(down) > 1)}{format_count(most, 'guest')} would stay down."
 
 
@@ -58,16 +64,25 @@ def lines(failures: Sequence[Mapping[str, Any]], width: int) -> Iterator[tuple[s
             yield text, colours.get(mood)
 
 
+def _down(row: Mapping[str, Any]) -> int:
+    """Return how many guests would be down, on any node."""
+    return int(row["cannot_start"] + row["no_room"] + row["others_hang"])
+
+
+def _missing(row: Mapping[str, Any]) -> str:
+    return ", ".join(f"{row[key]} {word}" for key, word in _MISSING.items() if row[key])
+
+
 def _mood(row: Mapping[str, Any]) -> str:
-    if row["cannot_start"]:
+    if row["cannot_start"] or row["others_hang"]:
         return "block"
-    return "warn" if row["no_room"] or row["unknown"] or (row["quorate"] is None and row["guests"]) else "good"
+    return "warn" if _missing(row) or (row["quorate"] is None and row["guests"]) else "good"
 
 
 def _cells(row: Mapping[str, Any]) -> Iterator[str]:
     yield row["node"]
     if not row["guests"]:
-        yield from ("no running guests", "", "", "")
+        yield from ("no running guests", "", _missing(row), "")
         return
     if row["quorate"] is False:
         yield from ("nowhere: no quorum", "", format_count(len(row["guests"]), "guest"), "")
@@ -78,7 +93,7 @@ def _cells(row: Mapping[str, Any]) -> Iterator[str]:
         places = f"{targets.total()} on {len(targets)} nodes"
     yield (places or "nowhere") + (" (if there is a QDevice)" if row["quorate"] is None and places else "")
     yield format_count(row["by_hand"], "guest") if row["by_hand"] else ""
-    yield ", ".join(f"{row[key]} {word}" for key, word in _MISSING.items() if row[key])
+    yield _missing(row)
     # What cannot start can be lost as a whole, so "none" would be wrong beside it.
     nothing = "none" if targets and not row["cannot_start"] else ""
     yield f"up to {format_duration(row['loss_s'])}" if row["loss_s"] else nothing

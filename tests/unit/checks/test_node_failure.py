@@ -134,13 +134,16 @@ def test_the_table_says_it_in_a_line_per_node() -> None:
 
 def test_the_table_of_a_large_cluster_counts_the_nodes() -> None:
     guests = [{"target": f"pve{number}", "state": "starts"} for number in range(2, 33)]
-    failed = dict.fromkeys(("cannot_start", "no_room", "unknown", "by_hand", "loss_s"), 0)
+    failed = dict.fromkeys(
+        ("cannot_start", "no_room", "unknown", "others_hang", "others_unknown", "by_hand", "loss_s"), 0
+    )
     rows = node_failures.table([{**failed, "node": "pve1", "quorate": True, "guests": guests}])
     assert rows[0]["cells"]["Its guests start"] == "31 on 31 nodes"
 
 
 def test_the_answer_does_not_hide_that_a_person_has_to_start_the_guests():
     row = {"node": "pve1", "guests": [{}], "cannot_start": 0, "no_room": 0, "unknown": 0, "quorate": True}
+    row |= {"others_hang": 0, "others_unknown": 0}
     assert "you have to start up to 6 by hand" in node_failures.answer([row | {"by_hand": 6}, row | {"by_hand": 0}])
     assert node_failures.answer([row | {"by_hand": 0}]).startswith("Any node can fail")
 

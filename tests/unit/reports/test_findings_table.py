@@ -47,6 +47,8 @@ def audit(findings, width):
         "quorate": True,
         "cannot_start": 12,
         "no_room": 3,
+        "others_hang": 4,
+        "others_unknown": 0,
         "unknown": 1,
         "by_hand": 2,
         "loss_s": 900,

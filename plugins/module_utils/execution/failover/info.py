@@ -3,7 +3,7 @@
 """``failover_info``: what each guest would lose if its node failed now.
 
 Requests: those of ``replication_info``, 1 for each guest, 1 for each storage with backups, on each node when it is
-local, and 2.
+local, and 2. Ceph is 7 more where the nodes run it.
 """
 
 from __future__ import annotations
@@ -96,7 +96,7 @@ def run(session: Session, request: FailoverRequest) -> dict[str, Any]:
     if request.node is not None and not guests.nodes:
         guests = replace(guests, nodes=frozenset({request.node}))
     with Reader(session) as reader:
-        look = read_replication(reader, session, guests, request.shells, copied=False, more=["backup"])
+        look = read_replication(reader, session, guests, request.shells, copied=False, more=["backup", "ceph"])
         state = _with_configs(look.state, request.node_facts)
         state = with_network_evidence(session, state, shells=request.shells, guests=look.resources.guests)
         judged = {guest.vmid for guest in state.guests}
@@ -138,7 +138,7 @@ def run(session: Session, request: FailoverRequest) -> dict[str, Any]:
         "ok": all(row["ok"] for row in rows),
         "guests": rows,
         "blocked": [row["vmid"] for row in rows if row["blocks"]],
-        "summary": _summary(request, rows),
+        "summary": _summary(request, rows) + _ceph_summary(outlooks, request.node),
         "offsite": offsite_rows(session, replace(look, state=state), request.offsite, AgeLimits()),
         "ask_nodes": ask,
         "unread": missing,
@@ -213,7 +213,7 @@ def _row(item: Outlook, now: int | None, state: ClusterState) -> dict[str, Any]:
         "started_by": "ha" if item.ha.starts else "operator",
         "expected_loss_s": item.loss,
         "rpo_s": item.rpo,
-        "ha": {"managed": item.ha.managed, "nodes": item.ha.nodes, "ok": item.ha.ok},
+        "ha": {"managed": item.ha.managed, "nodes": item.ha.nodes, "ok": item.ha.ok and not item.ha.without_lrm},
         "backup": {"last": item.backup, "age_s": _age(item.backup, now), "planned": item.planned},
         "ok": item.ok,
         "blocks": item.blocks,
@@ -238,6 +238,16 @@ def _replica_row(copy: Copy, now: int | None) -> dict[str, Any]:
 
 def _age(since: int | None, now: int | None) -> int | None:
     return max(0, now - since) if now and since else None
+
+
+def _ceph_summary(outlooks: Outlooks, only: str | None) -> str:
+    """Return a sentence to append if the failure of a node also stops the guests of other nodes; otherwise nothing."""
+    nodes = [node.name for node in outlooks.state.nodes if only in (None, node.name)]
+    losses = [(node, name, loss) for node in nodes for name, loss in outlooks.ceph.of(node).items() if loss.certain]
+    if not losses:
+        return ""
+    node, storage, loss = losses[0]
+    return f" Without {node}, the disks on {storage} hang on all nodes: {loss.why}."
 
 
 def _summary(request: FailoverRequest, rows: list[dict[str, Any]]) -> str:

@@ -12,10 +12,11 @@ from dataclasses import dataclass, replace
 from ...api.errors import ApiError, NodeUnreachable
 from ...api.session import Session
 from ...common.propstring import natural_sort_key, parse_bool
-from ...common.quantity import format_count, format_short_list, join_with_and, singular_or_plural
+from ...common.quantity import format_short_list, join_with_and, singular_or_plural
 from ...model.cluster.ceph import (
-    KINDS,
+    WAIT,
     Ceph,
+    Objection,
     crush_paths,
     parse_ceph_health,
     parse_ceph_osd,
@@ -24,21 +25,18 @@ from ...model.cluster.ceph import (
 )
 from .host import Host, usable_host
 
+__all__ = ["CEPH", "WAIT", "LiveCeph", "Objection", "read_ceph", "read_ceph_of"]
+
 CEPH = ("timeout", "60", "ceph", "-c", "/etc/pve/ceph.conf")
 """The start of a ``ceph`` command that also works on nodes without daemons.
 
 It has a time limit: without a manager, some commands wait for ever.
 """
-_WHILE_AWAY = re.compile(r"MON_DOWN|OSD_(\w+_)?DOWN|PG_DEGRADED|MDS_INSUFFICIENT_STANDBY")
 _REMEDIES = {
     "osd": "give each pool a size above its min_size, with its copies on different nodes (ceph osd pool ls detail)",
     "mon": "run at least three monitors on different nodes (pveceph mon create)",
     "mds": "add a metadata server on another node (pveceph mds create), or accept the check MDS_INSUFFICIENT_STANDBY",
 }
-WAIT = "wait, and watch ceph -s"
-"""The remedy for placement groups that are not active. The balancer and the autoscaler make them peer."""
-Objection = tuple[str, str]
-"""What is wrong, and the remedy."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,31 +57,7 @@ class LiveCeph:
 
         Daemons of nodes in ``away`` may be down.
         """
-        ceph = self.state
-        down = [daemon for daemon in ceph.daemons if not daemon.up]
-        expected = bool(down) and all(daemon.node in away for daemon in down)
-        kinds = {daemon.kind for daemon in ceph.on(nodes)} or set(KINDS)
-        checks = [check for check in ceph.checks if check.blocks & kinds and check.code not in accept]
-        checks = [check for check in checks if not (expected and _WHILE_AWAY.fullmatch(check.code))]
-        if checks:
-            remedy = "see ceph health detail"
-            if not ceph.recovering:
-                codes = [check.code for check in checks]
-                remedy += (
-                    f", and fix it or accept the {singular_or_plural(codes, 'check', 'checks')} {join_with_and(codes)}"
-                )
-            messages = "; ".join(check.message for check in checks)
-            yield f"Ceph is {ceph.health}: {messages}", remedy
-        elif ceph.health != "HEALTH_OK" and not ceph.checks:
-            yield f"Ceph is {ceph.health}: no reason given", "see ceph health detail"
-        elif ceph.recovering and not (expected and any(daemon.kind == "osd" for daemon in down)):
-            yield f"Ceph has yet to recover {format_count(ceph.recovering, 'placement group')}", WAIT
-        judged = {*accept, *(check.code for check in ceph.checks)}
-        for daemon in down:
-            code = f"{daemon.kind.upper()}_DOWN"
-            if daemon.node not in away and code not in judged:
-                remedy = f"see systemctl status ceph-{daemon.kind}@{daemon.id} there, or accept the check {code}"
-                yield f"Ceph's {daemon.name} is not running on {daemon.node}", remedy
+        return self.state.health_objections(nodes, away, accept)
 
     def version_objections(self, node: str, accept: Collection[str]) -> Iterator[Objection]:
         """Yield an objection if a node's daemons run an older Ceph than is installed, or that is unknown."""

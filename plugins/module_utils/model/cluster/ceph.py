@@ -12,7 +12,7 @@ from typing import Any
 from ...common.grouped import group_by_key
 from ...common.names import DaemonId, NodeName, Path, Sentence
 from ...common.propstring import parse_bool
-from ...common.quantity import format_count
+from ...common.quantity import format_count, join_with_and, singular_or_plural
 from ..software.version import is_older_version
 
 KINDS = ("osd", "mon", "mds", "mgr")
@@ -25,6 +25,12 @@ _HARMLESS_FLAGS = frozenset(
     " sortbitwise recovery_deletes purged_snapdirs pglog_hardlimit".split()
 )
 _NOT_RECOVERED = frozenset("degraded undersized recovering recovery_wait peering stale down incomplete".split())
+_WHILE_AWAY = re.compile(r"MON_DOWN|OSD_(\w+_)?DOWN|PG_DEGRADED|MDS_INSUFFICIENT_STANDBY")
+WAIT = "wait, and watch ceph -s"
+"""The remedy for placement groups that are not active. The balancer and the autoscaler make them peer."""
+Objection = tuple[str, str]
+"""What is wrong, and the remedy."""
+
 Row = Mapping[str, Any]
 
 
@@ -114,6 +120,38 @@ class Ceph:
             for one in self.on([node])
             if one.up and one.version and is_older_version(one.version, _version_number(installed))
         ]
+
+    def health_objections(
+        self, nodes: Collection[str], away: Collection[str], accept: Collection[str]
+    ) -> Iterator[Objection]:
+        """Yield the reasons in Ceph's health not to restart ``nodes``, or any node, with remedies.
+
+        Daemons of nodes in ``away`` may be down.
+        """
+        down = [daemon for daemon in self.daemons if not daemon.up]
+        expected = bool(down) and all(daemon.node in away for daemon in down)
+        kinds = {daemon.kind for daemon in self.on(nodes)} or set(KINDS)
+        checks = [check for check in self.checks if check.blocks & kinds and check.code not in accept]
+        checks = [check for check in checks if not (expected and _WHILE_AWAY.fullmatch(check.code))]
+        if checks:
+            remedy = "see ceph health detail"
+            if not self.recovering:
+                codes = [check.code for check in checks]
+                remedy += (
+                    f", and fix it or accept the {singular_or_plural(codes, 'check', 'checks')} {join_with_and(codes)}"
+                )
+            messages = "; ".join(check.message for check in checks)
+            yield f"Ceph is {self.health}: {messages}", remedy
+        elif self.health != "HEALTH_OK" and not self.checks:
+            yield f"Ceph is {self.health}: no reason given", "see ceph health detail"
+        elif self.recovering and not (expected and any(daemon.kind == "osd" for daemon in down)):
+            yield f"Ceph has yet to recover {format_count(self.recovering, 'placement group')}", WAIT
+        judged = {*accept, *(check.code for check in self.checks)}
+        for daemon in down:
+            code = f"{daemon.kind.upper()}_DOWN"
+            if daemon.node not in away and code not in judged:
+                remedy = f"see systemctl status ceph-{daemon.kind}@{daemon.id} there, or accept the check {code}"
+                yield f"Ceph's {daemon.name} is not running on {daemon.node}", remedy
 
     def obstacle(self, nodes: Collection[str], kinds: Collection[str] = KINDS) -> str:
         """Return why Ceph cannot do without these nodes at the same time, or an empty string.

@@ -15,6 +15,7 @@ from dataclasses import dataclass
 from ..cluster.resources import Guest
 from ..state import ClusterState
 from ..storage.disk import DiskKind
+from ..storage.storages import Storage
 
 _WITH_PORT = re.compile(r"\[(.+)\](?::\d+)?|([^:]+):\d+")
 
@@ -32,14 +33,25 @@ class ServedGuests:
 
 def storages_served_by_node(state: ClusterState, node: str) -> list[str]:
     """Return the IDs of the storages whose server is this node."""
-    servers, facts = _servers(state), state.facts(node)
-    if not servers:
-        return []
-    names = [node]
+    servers = _servers(state)
+    return _served_by(servers, _names_of(state, node)) if servers else []
+
+
+def storages_on_own_ceph(state: ClusterState) -> list[Storage]:
+    """Return the storages of a Ceph that the nodes may run themselves: no monitors are named, or one is a node."""
+    storages = [storage for storage in state.storages if storage.type in ("rbd", "cephfs") and not storage.disabled]
+    nodes = state.nodes if any(storage.server for storage in storages) else ()
+    hosts = {_host(name) for node in nodes for name in _names_of(state, node.name) if name}
+    return [item for item in storages if not item.server or not hosts.isdisjoint(map(_host, item.server.split(",")))]
+
+
+def _names_of(state: ClusterState, node: str) -> list[str]:
+    """Return the name and the addresses of a node."""
+    names, facts = [node], state.facts(node)
     if facts is not None:
         names += [facts.address or "", *facts.links]
         names += [address for item in facts.interfaces or () if item.active for address in item.addresses]
-    return _served_by(servers, names)
+    return names
 
 
 def storages_served_by_guest(state: ClusterState, guest: Guest, *, ask_agent: bool = True) -> list[str]:

@@ -7,6 +7,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
+from ...checks.finding import Finding
+from ...checks.ha import silent_lrm_finding
 from ...checks.judge import judge_start
 from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import GuestConfig
@@ -85,9 +87,17 @@ class Starts:
             hindrances = [f"{text} (with its pending changes)" for text in hindrances]
         if node.maintenance and move.managed:
             hindrances.append(f"{name} is in maintenance mode, so the HA manager starts nothing there")
+        if move.managed and (silent := self.without_lrm(name)):
+            hindrances.append(silent.message)
         if replica is not None and replica.key_problem:
             hindrances.append(replica.key_problem)
         return Start(replica, hindrances=tuple(hindrances), unknown=tuple(self._unread_parts(config, name)))
+
+    def without_lrm(self, node: str) -> Finding | None:
+        """Return a finding if HA can start no guest on a node, although it still recovers guests to it."""
+        if self._state.ha is None or node not in self._state.ha.silent:
+            return None
+        return silent_lrm_finding(node, "HA starts nothing there")
 
     def _unread_parts(self, config: GuestConfig, node: str) -> Iterator[str]:
         """Yield a sentence for each part of the snapshot that the check needs, but that was not read."""

@@ -25,6 +25,7 @@ from ...model.storage.disk import Disk, DiskKind
 from ...model.verdicts.replica import Evidence, Replica, judge_replica, replicated_disks
 from ...model.verdicts.storage_servers import storages_served_by_guest, storages_served_by_node, storages_with_disks
 from ...model.zfs.datasets import Dataset, DatasetSnapshot, NodeDatasets
+from .ceph import CephLoss, CephLosses
 from .copies import Start, Starts
 
 _NO_DATA = frozenset({DiskKind.CDROM, DiskKind.CLOUDINIT, DiskKind.UNUSED})
@@ -82,12 +83,14 @@ class HaView:
     """What the HA manager may do with the guest. ``nodes`` is None if the guest may run on any node.
 
     :ivar starts: whether HA starts the guest elsewhere when its node fails; otherwise somebody has to.
+    :ivar without_lrm: the other nodes that HA may choose, but whose resource manager does not run.
     """
 
     managed: bool = False
     nodes: list[str] | None = None
     ok: bool = True
     starts: bool = False
+    without_lrm: tuple[str, ...] = ()
 
 
 @dataclass(slots=True)
@@ -100,6 +103,7 @@ class Outlook:
     :ivar planned: whether a backup job includes the guest.
     :ivar lost: disks that no job copies.
     :ivar unserved: which storage of the guest fails together with its node, in words; empty if none does.
+    :ivar ceph: why its disks on Ceph hang, or may hang, when its node fails.
     :ivar best: the node on which the guest starts with the least loss.
     :ivar loss: the seconds of work that would be lost; None if everything is lost, or if that is unknown.
     :ivar ok: whether the guest is known to start elsewhere and to meet the requirements.
@@ -114,6 +118,7 @@ class Outlook:
     planned: bool
     lost: list[Disk] = field(default_factory=list)
     unserved: str = ""
+    ceph: CephLoss | None = None
     best: str | None = None
     loss: int | None = None
     ok: bool = True
@@ -127,7 +132,16 @@ class Outlook:
             return f"its disks are only on {self.guest.node}: only a backup or an offsite copy could bring it back"
         if self.data == "unknown":
             return f"{self.guest.node} does not report where its data is, and no job copies it"
+        if self.ceph is not None and self.ceph.certain:
+            return self.unserved or f"its disks hang, because {self.ceph.why}"
         return self.unserved or None
+
+    @property
+    def ceph_doubt(self) -> str:
+        """Why it is unknown whether Ceph still serves the guest's disks; empty if that is known."""
+        if self.ceph is None or self.ceph.certain:
+            return ""
+        return f"it is unknown whether Ceph can do without {self.guest.node}: {self.ceph.why}"
 
     def add_problem(self, text: str) -> None:
         """Mark the guest as not ok, and record the reason.
@@ -196,14 +210,14 @@ class Outlooks:
         :param backup: the Unix time of the guest's newest visible backup.
         """
         item = self.unjudged(guest, backup)
-        if item.unserved:
-            item.add_problem(item.unserved)
+        if item.nowhere is not None:
+            item.add_problem(item.unserved or item.nowhere)
         elif item.data == "shared":
             self._judge_shared_guest(item)
-        elif item.data == "copied":
-            self._judge_replicated_guest(item)
         else:
-            item.add_problem(item.nowhere or "")
+            self._judge_replicated_guest(item)
+        if item.ceph_doubt:
+            item.add_problem(item.ceph_doubt)
         for storage, server in self._servers_of(guest):
             if server.node != guest.node or server.starts_elsewhere:
                 item.warnings.append(f"it loses its disks on {storage} while {server.label} is off")
@@ -224,7 +238,13 @@ class Outlooks:
             planned=any(job.covers(guest.vmid, guest.node, guest.pool) for job in self.state.backup_jobs),
             lost=lost,
             unserved=self._describe_unserved(guest),
+            ceph=self.ceph.worst(guest.node, storages_with_disks(self.state, guest)),
         )
+
+    @cached_property
+    def ceph(self) -> CephLosses:
+        """What the failure of each node does to the storages on Ceph."""
+        return CephLosses(self.state)
 
     @cached_property
     def _servers(self) -> dict[str, _Server]:
@@ -320,12 +340,20 @@ class Outlooks:
         if resource is None or resource.state == "ignored":
             return HaView()
         disarmed = self.state.ha is not None and self.state.ha.disarm_mode is not None
-        starts = resource.state == "started" and not disarmed and guest.hastate != "error"
+        # A guest is frozen while the resource manager of its node is stopped. HA then does not recover it.
+        starts = resource.state == "started" and not disarmed and guest.hastate not in ("error", "freeze")
         every = {node.name for node in self.state.nodes}
         allowed = allowed_nodes(self.state.rules_of(guest.sid), every)
         holders = {guest.node, *(copy.node for copy in found if copy.last_sync and not copy.start.missing)}
         nodes = sorted(allowed, key=natural_sort_key) if allowed != every else None
-        return HaView(True, nodes=nodes, ok=data == "shared" or allowed <= holders, starts=starts)
+        others = sorted(allowed - {guest.node}, key=natural_sort_key) if starts else ()
+        return HaView(
+            True,
+            nodes=nodes,
+            ok=data == "shared" or allowed <= holders,
+            starts=starts,
+            without_lrm=tuple(filter(self.starts.without_lrm, others)),
+        )
 
     def _judge_shared_guest(self, item: Outlook) -> None:
         """Record in ``item`` a node on which a guest with shared disks can start, or why there is none."""
@@ -381,6 +409,12 @@ class Outlooks:
             where = "on any node" if item.ha.nodes is None else f"on {', '.join(item.ha.nodes)}"
             messages = item.blocks if self.demands.ha else item.warnings
             messages.append(f"the HA manager may start it {where}, even on nodes without a copy")
+        if item.ha.without_lrm:
+            messages = item.blocks if self.demands.ha else item.warnings
+            messages.append(
+                f"the HA manager may recover it to {', '.join(item.ha.without_lrm)}, where it stays off because"
+                " pve-ha-lrm does not run"
+            )
         if item.backup is None:
             planned = "though a backup job covers it" if item.planned else "and no backup job covers it"
             messages = item.blocks if self.demands.backup else item.warnings

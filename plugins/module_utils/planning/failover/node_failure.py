@@ -10,11 +10,13 @@ from __future__ import annotations
 
 import enum
 from collections import ChainMap, Counter
-from collections.abc import Iterator, MutableMapping
+from collections.abc import Iterator, Mapping, MutableMapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from ...checks.finding import Finding
 from ...checks.node_failure import (
+    CEPH_HEALTH,
+    CEPH_REDUNDANCY,
     CHANGE_RULE,
     COPY_DATA,
     LIMIT_HA,
@@ -23,17 +25,21 @@ from ...checks.node_failure import (
     OTHER_SERVER,
     PROVIDE,
     UNKNOWN,
+    ceph_hang_finding,
     no_quorum_finding,
     not_restarted_finding,
 )
+from ...common.grouped import group_by_key
 from ...model.cluster.resources import Guest
 from ...model.ha.ha_config import allowed_nodes
 from ...model.ha.manager import HaStatus
 from ...model.software.release import parse_version
 from ...model.state import ClusterState
+from ...model.verdicts.storage_servers import storages_with_disks
 from ..placement.affinity import Affinity, is_running
 from ..placement.capacity import Ledger, ResourceNeed
 from ..placement.moves import MoveBuilder
+from .ceph import CephLoss
 from .copies import Starts
 from .loss import Outlook, Outlooks
 
@@ -68,14 +74,18 @@ class NodeFailure:
     """What would happen to the quorum and the running guests if one node failed.
 
     :ivar quorate: whether the other nodes keep the quorum; None if that depends on a QDevice whose state is unknown.
+    :ivar hanging: the running guests of other nodes whose disks on Ceph hang or may hang, by the reason.
     """
 
     node: str
     quorate: bool | None
     restarts: tuple[Restart, ...]
+    hanging: Mapping[CephLoss, Sequence[Guest]] = field(default_factory=dict)
 
     def findings(self) -> Iterator[Finding]:
-        """Yield findings for a lost quorum, and for the guests that would not be restarted."""
+        """Yield findings for a lost quorum, and for the guests that would hang or not be restarted."""
+        for loss, guests in self.hanging.items():
+            yield ceph_hang_finding(self.node, guests, loss.why, certain=loss.certain)
         if self.quorate is not True and self.restarts:
             yield no_quorum_finding(self.node, certain=self.quorate is False)
         for fate, kind in (
@@ -85,7 +95,8 @@ class NodeFailure:
         ):
             found = [item for item in self.restarts if item.fate is fate]
             if found and self.quorate is not False:
-                remedies = dict.fromkeys(item.remedy or COPY_DATA for item in found) if kind is NO_START else ()
+                usual = COPY_DATA if kind is NO_START else kind.remedy
+                remedies = dict.fromkeys(item.remedy or usual for item in found)
                 yield not_restarted_finding(
                     kind, self.node, [(item.guest, item.why) for item in found], "; ".join(remedies)
                 )
@@ -130,6 +141,9 @@ class NodeFailures:
         self._ledger = Ledger.of(state, movers.options.thresholds)
         self._ledger.relaxed = True
         self._where = {guest.vmid: {guest.node} for guest in state.guests if is_running(guest)}
+        self._by_storages = group_by_key(
+            (storages_with_disks(state, guest), guest) for guest in state.guests if is_running(guest)
+        )
         ha = state.ha or HaStatus()
         facts = state.facts(ha.master or "")
         # Since 9.2 the HA manager also counts guests that it does not manage.
@@ -148,7 +162,7 @@ class NodeFailures:
         if spare < 0 and not needs_qdevice:
             why = f"the other nodes have no quorum ({votes.tally(self._state.offline | {node})})"
             lost = (Restart(item.guest, item.ha.starts, RestartFate.CANNOT_START, why=why) for item in items)
-            return NodeFailure(node, False, tuple(lost))
+            return NodeFailure(node, False, tuple(lost), hanging=self._hanging_guests(node))
         cluster = _SurvivingNodes(
             frozenset(item.name for item in others if not item.maintenance),
             state=self._state,
@@ -165,7 +179,17 @@ class NodeFailures:
         )
         found += [self._simulate_manual_start(item, cluster) for item in rest]
         found.sort(key=lambda item: item.guest.vmid)
-        return NodeFailure(node, None if needs_qdevice else True, tuple(found))
+        return NodeFailure(node, None if needs_qdevice else True, tuple(found), hanging=self._hanging_guests(node))
+
+    def _hanging_guests(self, node: str) -> Mapping[CephLoss, Sequence[Guest]]:
+        """Return the running guests of other nodes that Ceph may not serve without this node, by the reason."""
+        return group_by_key(
+            (loss, guest)
+            for storages, guests in self._by_storages.items()
+            if (loss := self._outlooks.ceph.worst(node, storages)) is not None
+            for guest in guests
+            if guest.node != node
+        )
 
     # ------------------------------------------------ by the HA manager
 
@@ -192,7 +216,8 @@ class NodeFailures:
                 cluster.put(guest, node)
                 earlier_nodes.append(node)
                 resource = self._state.ha_resource(guest.sid)
-                failed = found[guest.vmid].fate is RestartFate.CANNOT_START
+                # Without a resource manager no start fails, so HA tries no other node.
+                failed = found[guest.vmid].fate is RestartFate.CANNOT_START and node not in item.ha.without_lrm
                 if failed and resource and len(earlier_nodes) <= resource.max_relocate and self._has_data(item, node):
                     again.append(item)
             items = again
@@ -243,13 +268,14 @@ class NodeFailures:
         fate = RestartFate.UNKNOWN if item.data == "unknown" else RestartFate.CANNOT_START
         best = Restart(item.guest, False, fate, why=item.nowhere or "no node that could start it is online")
         if item.nowhere is not None:
-            return replace(best, remedy=OTHER_SERVER) if item.unserved else best
+            return replace(best, remedy=_storage_remedy(item))
         for node in nodes:
             if best.fate is RestartFate.NO_ROOM and not cluster.ledger.fits(node, need):
                 # Judging the start on each of many full nodes would take long, and change nothing.
                 continue
             found = self._judge_start_on(item, node, cluster, by_ha=False)
-            if found.fate is RestartFate.STARTS:
+            if found.fate is RestartFate.STARTS or found.why == item.ceph_doubt:
+                # A doubt about Ceph is the same on each node.
                 best = found
                 break
             if found.fate is best.fate is RestartFate.UNKNOWN:
@@ -267,14 +293,17 @@ class NodeFailures:
         """Return whether a guest would start and fit on one node, and what it would lose."""
         guest, ledger = item.guest, cluster.ledger
         why, certain, loss = self._start_problem(item, node)
-        if why:
-            fate = RestartFate.CANNOT_START if certain else RestartFate.UNKNOWN
-        elif ledger.fits(node, cluster.need(guest)):
-            fate = RestartFate.STARTS
+        remedy = ""
+        if why and certain:
+            fate, remedy = RestartFate.CANNOT_START, self._remedy(item, node, by_ha)
+        elif why:
+            fate = RestartFate.UNKNOWN
+        elif not ledger.fits(node, cluster.need(guest)):
+            fate, why = RestartFate.NO_ROOM, ledger.shortage(node, cluster.need(guest))
+        elif item.ceph_doubt:
+            fate, why, remedy = RestartFate.UNKNOWN, item.ceph_doubt, CEPH_HEALTH
         else:
-            fate = RestartFate.NO_ROOM
-            why = ledger.shortage(node, cluster.need(guest))
-        remedy = self._remedy(item, node, by_ha) if fate is RestartFate.CANNOT_START else ""
+            fate = RestartFate.STARTS
         return Restart(guest, by_ha, fate, target=node, loss=loss, why=why, remedy=remedy)
 
     def _remedy(self, item: Outlook, node: str, by_ha: bool) -> str:
@@ -282,8 +311,10 @@ class NodeFailures:
 
         Only a guest whose data is missing on the node is helped by a copy.
         """
-        if item.unserved:
-            return OTHER_SERVER
+        if remedy := _storage_remedy(item):
+            return remedy
+        if by_ha and (silent := self._outlooks.starts.without_lrm(node)):
+            return silent.remedy
         has_data = item.data == "shared" or (not item.lost and self._has_data(item, node))
         remedy = PROVIDE if has_data else COPY_DATA
         return f"{remedy}, or {LIMIT_HA}" if by_ha and item.nowhere is None and not item.lost else remedy
@@ -304,3 +335,10 @@ class NodeFailures:
         # The copy can be newer than the snapshot, but what was written since is still lost.
         loss = max(1, now - last) if now and last else None
         return copy.problem or "", last == 0 or bool(copy.start.missing or copy.start.hindrances), loss
+
+
+def _storage_remedy(item: Outlook) -> str:
+    """Return the remedy for a guest whose shared storage fails with its node; empty for other guests."""
+    if item.unserved:
+        return OTHER_SERVER
+    return CEPH_REDUNDANCY if item.ceph is not None and item.ceph.certain else ""
