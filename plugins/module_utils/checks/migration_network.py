@@ -10,6 +10,7 @@ Proxmox VE asks the kernel of the target. A finding that only rests on the list 
 
 from __future__ import annotations
 
+import contextlib
 import ipaddress
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
@@ -139,6 +140,34 @@ def check_network_on_nodes(network: str, nodes: Iterable[NodeNetwork]) -> Checke
         findings += _check_corosync_links(wanted, node)
     findings += _check_equal_mtus(network, places)
     return CheckedNetwork(network, tuple(places), tuple(findings), unplaced=tuple(unplaced))
+
+
+def spare_networks(nodes: Iterable[NodeNetwork]) -> list[str]:
+    """Return the networks that migrations could have to themselves.
+
+    All nodes that were read are in them, on other ports than those of corosync's link 0 and of the default gateway.
+    """
+    known = [node for node in nodes if node.interfaces is not None]
+    common = set.intersection(*map(_networks_on_spare_ports, known)) if known else set()
+    return [
+        network
+        for network in sorted(common)
+        if all(item.severity is not Severity.BLOCK for item in check_network_on_nodes(network, known).findings)
+    ]
+
+
+def _networks_on_spare_ports(node: NodeNetwork) -> set[str]:
+    interfaces = node.interfaces or ()
+    busy = (item for item in interfaces if item.gateways or any(map(item.within, node.links[:1])))
+    busy_ports = {port for item in busy for port in physical_ports(item, interfaces)}
+    # A bridge without ports leads to no other node.
+    wired = (item for item in interfaces if item.active and (item.ports or not item.bridge))
+    spare = (item for item in wired if busy_ports.isdisjoint(physical_ports(item, interfaces)))
+    found = set()
+    for address in (address for item in spare for address in item.addresses):
+        with contextlib.suppress(ValueError):
+            found.add(str(ipaddress.ip_interface(address).network))
+    return found
 
 
 def is_in_doubt(network: str, node: NodeNetwork) -> bool:

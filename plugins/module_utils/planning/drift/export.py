@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from ...checks.migration_network import COROSYNC, check_network_on_nodes
+from ...checks.migration_network import COROSYNC, check_network_on_nodes, spare_networks
 from ...common.grouped import group_by_key
 from ...common.propstring import natural_sort_key, parse_list
 from ...common.quantity import format_short_list, join_with_and
@@ -145,12 +145,13 @@ def _network_section(found: FoundCluster) -> Section:
     # The web interface writes the address of a node where the network is meant.
     options |= {key: str(ipaddress.ip_network(options[key], strict=False)) for key in NETWORKS if key in options}
     groups = {key: _sub_options(options, key) for key in ("migration", "replication", "bwlimit")}
+    spare = " or ".join(spare_networks(found.networks))
     if "network" in groups["migration"]:
         section.variables["migration_network_network"] = groups["migration"]["network"]
-    elif len(found.state.nodes) > 1:
+    elif spare and len(found.state.nodes) > 1:
         section.notes.append(
             "Migrations have no network of their own, so they use the nodes' own addresses, as corosync often does."
-            " Set migration_network_network."
+            f" Set migration_network_network to {spare}."
         )
     if groups["migration"]["type"] != "secure":
         section.variables["migration_network_type"] = groups["migration"]["type"]
@@ -168,7 +169,8 @@ def _network_section(found: FoundCluster) -> Section:
     for network in sorted({options[key] for key in NETWORKS if key in options}):
         if any(item.id == COROSYNC.id for item in check_network_on_nodes(network, found.networks).findings):
             section.variables["migration_network_accept"] = [COROSYNC.id]
-            section.notes.append(f"Corosync uses {network} too, and a large move can disturb it. Use another network.")
+            fix = f"Use {spare}" if spare else "Keep migration_network_bwlimit below the speed of the link"
+            section.notes.append(f"Corosync uses {network} too, and a large move can disturb it. {fix}.")
     return section
 
 
@@ -199,11 +201,12 @@ def _replication_section(found: FoundCluster) -> Section:
     if rules:
         section.variables["replication_rules"] = list(_with_unique_names(rules))
     judgement = ha_judgement(found, (vmid for vmids in alike.values() for vmid in vmids))
-    if unguarded := [sid for proposal in judgement.proposals for sid in proposal.added]:
+    if unguarded := [sid for item in judgement.proposals if not members <= set(item.nodes) for sid in item.added]:
         section.notes.append(
             f"HA may start {format_short_list(unguarded)} on a node without a copy. Add replication_ha: create."
         )
-    elif not judgement.contradictions and any(rule.name.startswith(PREFIX) for rule in found.state.ha_rules):
+    has_our_rules = any(rule.name.startswith(PREFIX) for rule in found.state.ha_rules)
+    if has_our_rules and not judgement.proposals and not judgement.contradictions:
         section.variables["replication_ha"] = "create"
     return section
 

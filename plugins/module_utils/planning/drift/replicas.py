@@ -220,7 +220,8 @@ def ha_judgement(found: FoundCluster, vmids: Iterable[int]) -> HaJudgement:
     for guest in filter(None, map(found.state.guest, vmids)):
         if targets := [job.target for job in found.jobs_of(guest)]:
             holders[guest.sid] = tuple(sorted({found.replica_node(guest), *targets}))
-    return plan_replica_ha_rules(holders, found.state.ha_resources, found.state.ha_rules)
+    state = found.state
+    return plan_replica_ha_rules(holders, state.ha_resources, state.ha_rules, [node.name for node in state.nodes])
 
 
 def ha_items(judgement: HaJudgement) -> Iterator[Item]:

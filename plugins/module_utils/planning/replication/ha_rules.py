@@ -8,7 +8,7 @@ A recovered guest cannot start on a node without a copy. A strict node affinity 
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 
 from ...checks.effects import RULE_IS_WRITTEN
@@ -61,11 +61,15 @@ class HaJudgement:
 
 
 def plan_replica_ha_rules(
-    holders: Mapping[str, tuple[str, ...]], resources: Iterable[HaResource], rules: Iterable[HaRule]
+    holders: Mapping[str, tuple[str, ...]],
+    resources: Iterable[HaResource],
+    rules: Iterable[HaRule],
+    members: Collection[str] = (),
 ) -> HaJudgement:
     """Propose HA rules that keep guests on nodes with their data, and list contradicting rules.
 
     :param holders: nodes with the data, by resource ID.
+    :param members: all nodes of the cluster. No rule can send a guest astray that has a copy on each of them.
     """
     resources, rules = list(resources), list(rules)
     left = dict(holders)
@@ -77,6 +81,9 @@ def plan_replica_ha_rules(
             del left[conflict.resource]
         found = _compare_rules_with_replicas(left, resources, rules)
     found.contradictions += refused
+    everywhere = {sid for sid, nodes in holders.items() if members and set(members) <= set(nodes)}
+    found.fine += [item.resource for item in found.contradictions if item.resource in everywhere]
+    found.contradictions = [item for item in found.contradictions if item.resource not in everywhere]
     return found
 
 
