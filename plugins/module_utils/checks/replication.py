@@ -4,10 +4,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 from typing import Any
 
 from ..common.propstring import natural_sort_key
+from ..common.quantity import join_with_and
 from ..model.cluster.resources import Guest
 from ..model.cluster.thresholds import Thresholds
 from ..model.moves.move import MoveFacts
@@ -18,7 +20,7 @@ from ..model.replication.schedule import longest_gap
 from ..model.state import ClusterState
 from ..model.storage.disk import Disk, DiskKind
 from ..model.storage.storage_types import ZFS
-from ..model.verdicts.replica import Replica, judge_replica
+from ..model.verdicts.replica import Evidence, Replica, judge_replica
 from .finding import Finding, Kind, Severity
 
 MISSING = Kind("replica-missing", Severity.BLOCK)
@@ -31,6 +33,7 @@ NEVER = Kind("replica-never", Severity.WARN)
 STALE = Kind("replica-stale", Severity.WARN, "check the log of the job, and the other replication jobs of the node")
 DISABLED = Kind("replica-disabled", Severity.WARN, "enable the job, or remove it")
 HELD = Kind("replica-held", Severity.BLOCK)
+STALE_VOLUME = Kind("replica-stale-volume", Severity.BLOCK)
 DRILL = Kind("replica-drill", Severity.WARN, "if no drill is running, run failover_drill again, which removes it")
 
 
@@ -58,6 +61,11 @@ def check_target_replica(move: MoveFacts) -> Iterator[Finding]:
             replica = judge_replica(move.state, job)
             yield from check_job_health(move.guest, replica, move.state.collected_at or 0, move.thresholds)
             yield from check_drill_guests(move.guest, job, move.state.guests_on(job.target))
+            if job.disabled:
+                # A migration runs the job although it is disabled. A disk that was only removed is no reason to stay.
+                holders = {move.guest.node, *(other.target for other in move.replication if other.removing is None)}
+                for found in check_stale_volumes(move.guest, replica, sorted(holders)):
+                    yield found if replica.missing else replace(found, severity=Severity.WARN)
     if move.replication and not to_target:
         yield _no_replica_finding(move)
 
@@ -219,6 +227,30 @@ def check_replica_complete(guest: Guest, replica: Replica) -> Iterator[Finding]:
             keys=keys,
             judged_by=replica.evidence.value,
         )
+
+
+def check_stale_volumes(guest: Guest, replica: Replica, replicas: Sequence[str]) -> Iterator[Finding]:
+    """Report volumes of an earlier guest or disk that the next run of a job would delete on its target.
+
+    :param replicas: all nodes that are to have the data of the guest.
+    """
+    if replica.stale:
+        yield STALE_VOLUME.found(
+            describe_stale_volumes(guest, replica),
+            f"set such volumes aside with repair: true (`{repair_command(guest.vmid, replicas)}`)",
+            guest=guest.vmid,
+            node=replica.node,
+            volids=list(replica.stale),
+        )
+
+
+def describe_stale_volumes(guest: Guest, replica: Replica) -> str:
+    """Return which volumes the next run of a job deletes on its target, as a part of a sentence."""
+    verb = "would" if replica.evidence is Evidence.DATASETS else "may"
+    return (
+        f"the next run of {replica.job.id} {verb} delete {join_with_and(replica.stale or replica.logged_stale)} on"
+        f" {replica.node}, which {guest.label} does not have, and which may be all that is left of a disk"
+    )
 
 
 def check_drill_guests(guest: Guest, job: ReplicationJob, on_target: Iterable[Guest]) -> Iterator[Finding]:

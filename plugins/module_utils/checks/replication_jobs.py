@@ -18,7 +18,7 @@ from ..model.replication.replica_failure import repair_command
 from ..model.state import ClusterState
 from ..model.storage.disk import Disk, DiskKind, is_foreign, owner_of
 from ..model.storage.storages import storage_aliases
-from ..model.verdicts.replica import Evidence, Replica, dataset_of, judge_replica, replicated_disks
+from ..model.verdicts.replica import Replica, dataset_of, judge_replica, replicated_disks
 from ..model.zfs.zfs_facts import ZfsFacts
 from ..model.zfs.zfs_space import SpaceNeed
 from .encryption import check_replica_encrypted_send, check_replica_encryption
@@ -185,26 +185,6 @@ def check_old_volumes(guest: Guest, replica: Replica, replicas: Sequence[str]) -
         guest=guest.vmid,
         node=replica.node,
         volids=list(volids),
-    )
-
-
-def check_stale_volumes(guest: Guest, replica: Replica, replicas: Sequence[str]) -> Iterator[Finding]:
-    """Report volumes of an earlier guest or disk that the next run of a job would delete on its target.
-
-    :param replicas: all nodes that are to have the data of the guest.
-    """
-    if not replica.stale:
-        return
-    verb = "would" if replica.evidence is Evidence.DATASETS else "may"
-    yield finding(
-        Severity.BLOCK,
-        "replica-stale-volume",
-        f"the next run of {replica.job.id} {verb} delete {join_with_and(replica.stale)} on {replica.node}, which"
-        f" {guest.label} does not have, and which may be all that is left of a disk",
-        f"add repair: true, which sets such volumes aside (`{repair_command(guest.vmid, replicas)}`)",
-        guest=guest.vmid,
-        node=replica.node,
-        volids=list(replica.stale),
     )
 
 

@@ -35,6 +35,11 @@ def to(target: str, *jobs: ReplicationJob, **more: Any) -> MoveFacts:
     return move(config=ON_ZFS, target=target, state=known, **more)
 
 
+def disabled_with_replica(*names: str) -> MoveFacts:
+    evidence = ReplicaEvidence(volumes={("pve2", "tank"): frozenset(names)})
+    return to("pve2", job(disabled=True), state={"replica_evidence": evidence})
+
+
 def with_jobs(*jobs: ReplicationJob, config: dict[str, Any] | None = None, **more: Any) -> Scope:
     return scope(VM, config or ON_ZFS, replication_jobs=jobs, **more)
 
@@ -103,6 +108,11 @@ FIXTURES = [
         "replica-stale",
         lambda: with_jobs(job(last_sync=NOW - 9 * HOUR, schedule="hourly")),
         lambda: with_jobs(job(last_sync=NOW - 9 * HOUR, schedule="daily")),
+    ),
+    Fixture(
+        "replica-stale-volume",
+        lambda: disabled_with_replica("vm-104-disk-3"),
+        lambda: disabled_with_replica("vm-104-disk-0"),
     ),
     Fixture("replica-disabled", lambda: with_jobs(job(disabled=True)), lambda: with_jobs(job())),
     Fixture("replica-duration", lambda: with_jobs(job(duration=1000.0)), lambda: with_jobs(job(duration=800.0))),

@@ -14,6 +14,7 @@ from ...api.read import replication_jobs
 from ...api.replication_log import read_failure
 from ...checks.effects import REPLICA_GOES
 from ...checks.replica_loss import ReplicaLoss
+from ...checks.replication import STALE_VOLUME
 from ...checks.replication_jobs import NO_BASE
 from ...common.grouped import group_by_key
 from ...common.quantity import format_short_list, join_with_and
@@ -148,11 +149,9 @@ class ReplicaSteps:
             for step in possible:
                 step.why = possible[0].why
             return
-        creating = [
-            self.items[vmid] for vmid, step in self.additions.items() if self.items[vmid].missing and not step.why
-        ]
-        if creating:
-            request = _request((item, False) for item in creating)
+        changing = (self.items[vmid] for vmid, step in self.additions.items() if not step.why)
+        if starting := [item for item in changing if item.missing or _enables_a_job(item)]:
+            request = _request((item, False) for item in starting)
             self._apply_findings(
                 self.run.session.retry(partial(policy.plan_jobs, self.run.session, request)), storages, future
             )
@@ -167,10 +166,11 @@ class ReplicaSteps:
         """Turn the findings about planned jobs into warnings, prerequisites or refusals of their steps."""
         for plan in planned.plans:
             self.additions[plan.guest.vmid].warnings += plan.gaps
-        for finding in planned.cannot:
+        stale = (finding for plan in planned.plans for finding in plan.stale_volumes())
+        for finding in (*planned.cannot, *stale):
             step = self.additions[finding.guest or 0]
             definition = future.storage(finding.storage or "")
-            if finding.id == NO_BASE:
+            if finding.id in (NO_BASE, STALE_VOLUME.id):
                 step.needs |= {REPAIRS}
                 step.warnings.append(f"{finding.message}. These volumes are set aside.")
             elif definition is not None and definition.id in storages and definition.on(str(finding.node)):
@@ -233,6 +233,11 @@ class ReplicaSteps:
 def _is_due(step: ApplyStep | None) -> bool:
     """Return whether the step is planned and all steps that it waits for are done."""
     return step is not None and step.state == PLANNED and step.unmet_dependency is None
+
+
+def _enables_a_job(item: Replicas) -> bool:
+    wanted = item.wanted_jobs
+    return any(item.jobs[target].disabled and not wanted[target].disabled for target in item.changed)
 
 
 def _weakens_a_job(item: Replicas) -> bool:

@@ -54,10 +54,12 @@ def restore_redundancy(run: Recovery) -> list[ReplicationJob]:
         taken = {guest.node, *(job.target for job in run.state.jobs_of(guest.vmid))}
         allowed = run.request.to or names
         candidates = [node.name for node in online if node.name not in taken and not node.cordon]
+        numbers = {job.number for job in run.state.jobs_of(guest.vmid)}
+        new_id = f"{guest.vmid}-{next(number for number in itertools.count() if number not in numbers)}"
         free = [
             name
             for name in candidates
-            if name in allowed and _can_take(judged, replace(old, target=name), disks, arriving[name])
+            if name in allowed and _can_take(judged, replace(old, id=new_id, target=name), disks, arriving[name])
         ]
         if not free:
             others = (judge_replica(judged, job) for job in jobs if job is not old)
@@ -66,11 +68,9 @@ def restore_redundancy(run: Recovery) -> list[ReplicationJob]:
             continue
         target = min(free, key=lambda name: sum(job.target == name for job in run.state.replication_jobs))
         arriving[target] += disks
-        numbers = {job.number for job in run.state.jobs_of(guest.vmid)}
-        free_number = next(number for number in itertools.count() if number not in numbers)
         new = replace(
             old,
-            id=f"{guest.vmid}-{free_number}",
+            id=new_id,
             target=target,
             disabled=old.disabled and old.id not in held_jobs(run.record),
             comment="; ".join(filter(None, (with_holder(old, "").comment, mark))),
@@ -95,7 +95,8 @@ def _can_take(state: ClusterState, job: ReplicationJob, disks: Sequence[Dataset]
     there = state.replica_evidence.datasets.get(job.target)
     if there is None or any(disk.parent not in there for disk in disks):
         return False
-    # A dataset of the same name is somebody's data, and would make the job fail.
-    if volumes_on_target(state, job) or judge_replica(state, job).locked_by:
+    # A dataset of the same name is somebody's data, and would make the job fail. The job would delete a stale one.
+    replica = judge_replica(state, job)
+    if volumes_on_target(state, job) or replica.stale or replica.locked_by:
         return False
     return not lacking_space([*arriving, *disks], there)

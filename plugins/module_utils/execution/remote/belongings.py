@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import Any
 
 from ...api import read
-from ...api.errors import ApiError, Modified, NotFound, TimedOut
+from ...api.errors import ApiError, Blocked, Modified, NotFound, TimedOut
 from ...api.session import Session
 from ...common.ignoring import log_ignored
 from ...common.quantity import format_duration
@@ -24,6 +24,7 @@ from ...planning.replication.replica_set import JobChange
 from ...work.steps import Steps
 from ...work.user_cfg import ApiHosts
 from ..replication.policy import RESOURCES, RULES
+from ..replication.read import stale_volume_findings
 from ..replication.writes import Raced, write_job_change
 from ..volume_gate import FRESH_IN_WAVE_S
 from . import backup_jobs
@@ -112,7 +113,7 @@ def _apply(side: Side, guest: Guest, changes: list[_Change]) -> Steps:
             skipped = yield from side.ensure(change, guest, *arguments)
             if not skipped:
                 done.append(name)
-        except (ApiError, Raced) as error:
+        except (ApiError, Blocked, Raced) as error:
             problems[name] = error.message.rstrip(".")
     return done, problems
 
@@ -143,6 +144,8 @@ def _add_job(side: Side, guest: Guest, job: ReplicationJob) -> None:
     job = job.moved(guest.node)
     present = next((item for item in _jobs(side, guest) if item.target == job.target), None)
     if present is None:
+        for found in stale_volume_findings(side.session, guest, job):
+            raise Blocked(f"{found.with_remedy}.", guest=guest.vmid, node=job.target)
         side.write(write_job_change, side.session, JobChange(None, job), "full", FRESH_IN_WAVE_S)
     elif present.removing:
         side.write(write_job_change, side.session, JobChange(present, replace(present, removing=None)))

@@ -92,12 +92,14 @@ def decide_jobs(session: Session, request: ReplicationRequest) -> GuestPlan:
     _refuse_unreachable(todo, request)
     _refuse_last_copy(todo, request)
     refuse_enabling_held_jobs(session, todo.changes)
+    warnings = []
     if not request.repair:
+        warnings = todo.stale_volume_warnings(run_now=request.awaits_copies)
         stale = todo.stale_volumes(run_now=request.awaits_copies)
         refuse_blocking(f"{todo.guest.label} cannot be replicated", stale, frozenset(), "enforce")
     for change in todo.changes:
         require_target_unused(session, change, todo.cleanup(change.job, request.cleanup))
-    return replace(todo, gaps=(*todo.gaps, *judge_deleted_replicas(session, todo, request.cleanup)))
+    return replace(todo, gaps=(*todo.gaps, *warnings, *judge_deleted_replicas(session, todo, request.cleanup)))
 
 
 def awaited_jobs(todo: GuestPlan, request: ReplicationRequest) -> list[ReplicationJob]:

@@ -111,7 +111,7 @@ def run(session: Session, request: PolicyRequest, check: bool = False, report: R
     holders = {
         item.guest.sid: _nodes_with_data(item) for item in todo.plans if item.replicas and _jobs_afterwards(item)
     }
-    ha = plan_replica_ha_rules(holders, resources, rules)
+    ha = plan_replica_ha_rules(holders, resources, rules, [node.name for node in todo.resources.nodes])
     made = []
     if request.ha == "create" and not check:
         made = create_rules(session, ha) if kind == "rule" else create_groups(session, ha, rules)
@@ -192,6 +192,7 @@ def plan_jobs(session: Session, request: PolicyRequest) -> PolicyPlan:
         ]
         planned = [*jobs, *(job for item in plans for job in item.created)]
         plans = with_gap_warnings(state, plans, planned)
+        plans = [replace(item, gaps=(*item.gaps, *item.stale_volume_warnings())) for item in plans]
     return PolicyPlan(resources, rules=rules, plans=plans, cannot=cannot)
 
 

@@ -18,6 +18,7 @@ from ...api.read import ANALYZE
 from ...api.session import Session
 from ...checks.encryption import has_encrypted_disks
 from ...checks.finding import Finding, Severity
+from ...checks.replication import check_stale_volumes
 from ...checks.replication_jobs import (
     check_first_copy_space,
     check_receiving_pools,
@@ -152,6 +153,14 @@ def with_copy_verdicts(session: Session, state: ClusterState, plans: Sequence[Gu
     """
     state = with_replica_evidence(session, state, [job for plan in plans for job in plan.wanted])
     return [replace(plan, copies={job.id: judge_replica(state, job) for job in plan.wanted}) for plan in plans]
+
+
+def stale_volume_findings(session: Session, guest: Guest, job: ReplicationJob) -> list[Finding]:
+    """Return a finding if the first run of a job that does not exist yet would delete volumes on its target."""
+    wanted = SnapshotParts(PARTS, Selector(frozenset({guest.vmid})), nodes=frozenset({guest.node, job.target}))
+    new = replace(job, last_sync=0, seen=False)
+    state = with_replica_evidence(session, collect_snapshot(session, wanted), [new])
+    return list(check_stale_volumes(guest, judge_replica(state, new), sorted({guest.node, job.target})))
 
 
 def volumes_left_by_removal(session: Session, jobs: Sequence[ReplicationJob]) -> dict[str, str]:

@@ -120,8 +120,8 @@ def read_target_volumes(
     wanted = []
     for job in jobs:
         used = [disk.storage or "" for disk in replicated_disks(state, job.guest)]
-        if not job.last_sync and (job.id, job.target) not in scheduled:
-            # A first run that we cause also deletes on the storages that an earlier job with its ID has used.
+        if job.disabled or (not job.last_sync and (job.id, job.target) not in scheduled):
+            # A run that we cause also deletes on the storages that earlier runs with the job's ID have used.
             used = []
         wanted += [((job.target, storage), job.guest) for storage in used or every_storage]
     found: dict[tuple[str, str], frozenset[str]] = {}

@@ -52,6 +52,8 @@ class Replica:
         until they are out of the way.
     :ivar stale: IDs of volumes of the guest's VMID on the target that the guest lacks, and that the next run deletes or
         may delete. After a restore, one may be all that is left of a disk.
+    :ivar logged_stale: IDs of volumes that the last run has sent and that the guest lacks now, where the target could
+        not be asked whether it still has them.
     :ivar locked_by: encryption roots whose keys the target has not loaded.
     :ivar failure: why the last run failed, or why the next one will if the datasets show that; otherwise None.
     :ivar restarted: whether the target has booted since the last copy, and so may have been reinstalled.
@@ -66,6 +68,7 @@ class Replica:
     unsure: tuple[Disk, ...] = ()
     blocking: tuple[str, ...] = ()
     stale: tuple[str, ...] = ()
+    logged_stale: tuple[str, ...] = ()
     locked_by: tuple[str, ...] = ()
     failure: JobFailure | None = None
     restarted: bool = False
@@ -166,7 +169,7 @@ def judge_replica(state: ClusterState, job: ReplicationJob) -> Replica:
         replica = _judge_datasets(state, job, disks)
     else:
         replica = _judge_volumes_and_log(state, job, disks)
-    replica = replace(replica, stale=_stale_volumes(state, job))
+    replica = replace(replica, stale=_stale_volumes(state, job), logged_stale=_logged_stale_volumes(state, job))
     if not job.fail_count:
         return replace(replica, failure=predict_failure(job, replica.blocking, replica.locked_by))
     failure = explain_failure(job, evidence.causes.get(job.id), replica.locked_by)
@@ -216,6 +219,16 @@ def _stale_volumes(state: ClusterState, job: ReplicationJob) -> tuple[str, ...]:
         for volid in (f"{storage.id}:{name}" for name in sorted(names)):
             stale.setdefault(dataset_of(state, volid), volid)
     return tuple(volid for name, volid in stale.items() if name not in known)
+
+
+def _logged_stale_volumes(state: ClusterState, job: ReplicationJob) -> tuple[str, ...]:
+    """Return the volumes in the job's log that the guest lacks, on the storages of the target that were not listed."""
+    config, evidence = state.config(job.guest), state.replica_evidence
+    if config is None or job.id not in evidence.logs:
+        return ()
+    known = {"", *(dataset_of(state, disk.volid) for disk in config.all_disks)}
+    gone = (volid for volid in sorted(evidence.logs[job.id].sent) if dataset_of(state, volid) not in known)
+    return tuple(volid for volid in gone if (job.target, volid.partition(":")[0]) not in evidence.volumes)
 
 
 def _join_disk_keys(disks: Sequence[Disk]) -> str:

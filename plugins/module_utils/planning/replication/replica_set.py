@@ -16,7 +16,8 @@ from typing import cast
 from ...checks.effects import REPLICA_GOES
 from ...checks.finding import Finding
 from ...checks.replica_loss import ReplicaLoss
-from ...checks.replication_jobs import check_old_volumes, check_stale_volumes
+from ...checks.replication import check_stale_volumes, describe_stale_volumes
+from ...checks.replication_jobs import check_old_volumes
 from ...common.quantity import format_short_list
 from ...model.cluster.resources import Guest, Node
 from ...model.records.recovery import holding_recovery_node, recover_node_command
@@ -197,17 +198,34 @@ class GuestPlan:
         :param run_now: whether the existing jobs are run out of their schedule.
         """
         holders = sorted({self.guest.node, *(job.target for job in self.after.values())})
-        jobs = self.wanted if run_now else [*self.created, *self.enabled]
+        caused = self.wanted if run_now else [*self.created, *self.enabled]
+        jobs = (job for job in caused if job in self.created or not self.after[job.id].disabled)
         replicas = (self.copies[job.id] for job in jobs if self._endangers_volumes(job))
         return [finding for replica in replicas for finding in check_stale_volumes(self.guest, replica, holders)]
+
+    def stale_volume_warnings(self, *, run_now: bool = False) -> list[str]:
+        """Return a warning for each run that this plan causes, and that deletes volumes without being refused.
+
+        :param run_now: whether the existing jobs are run out of their schedule.
+        """
+        jobs = (job for job in (self.wanted if run_now else self.enabled) if not self._endangers_volumes(job))
+        replicas = (self.copies[job.id] for job in jobs if job.id in self.copies)
+        return [
+            f"Replication of {self.guest.label}: {describe_stale_volumes(self.guest, replica)}."
+            for replica in replicas
+            if replica.stale or replica.logged_stale
+        ]
 
     def _endangers_volumes(self, job: ReplicationJob) -> bool:
         """Return whether a run would delete volumes that are not known to be of the guest as it is now.
 
-        A job that goes on from its last copy only deletes the replicas of disks that somebody has removed.
+        An enabled job that goes on from its last copy deletes the replicas of removed disks at its next run anyway. A
+        disabled one keeps them, and that may be why it is disabled.
         """
         replica = self.copies.get(job.id)
-        return replica is not None and bool(replica.stale) and (not job.last_sync or bool(replica.blocking))
+        if replica is None or not replica.stale:
+            return False
+        return job.disabled or not job.last_sync or bool(replica.blocking)
 
     def objections_to_removal(self) -> list[Finding]:
         """Return a finding if removing jobs could delete the guest's last reachable copy.
