@@ -82,3 +82,10 @@ def test_the_audit_advises_deleting_nothing_of_a_guest_that_lacks_its_disks(monk
     recover(lab, state="returned")
     said = str(audit(lab))
     assert "may be its only current data" in said and "zfs destroy" not in said
+
+
+def test_a_new_replica_avoids_a_node_where_its_job_would_delete_a_volume():
+    lab = alive({100: vm(node="pve2", replicate=copies(pve1="5m"))}, nodes=FOUR)
+    sh(lab, "pve3", "zfs create -V 1G tank/vm-100-disk-7 && zfs snapshot tank/vm-100-disk-7@__replicate_100-1_1000__")
+    assert recover(kill(lab), restore_redundancy=True)["problems"] == []
+    assert job_states(lab)["100-1"] == ("pve4", "enabled")

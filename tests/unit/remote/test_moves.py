@@ -320,3 +320,13 @@ def test_thirty_guests_take_at_most_60_requests_each():
 
 def test_random_faults_lose_nothing():
     assert campaign(0, 10)[1] == []
+
+
+def test_no_job_is_created_that_would_delete_a_volume_of_an_earlier_guest():
+    lab = TwoClusters(shipped(guests={100: {"node": "pve1", "replicate": ["pve2"], **SMALL}}))
+    cluster, old = lab.target.cluster, "fast/vm/vm-100-disk-7"
+    for node in cluster.nodes.values():
+        if node.name != "new1":
+            run_line(cluster, node, f"zfs create -V 1G {old} && zfs snapshot {old}@__replicate_100-0_1000__")
+    result = lab.migrate(guests=100, target="new1")
+    assert "vm-100-disk-7" in str(result) and ties(lab.target, 100)["replicas"] == []
