@@ -143,7 +143,16 @@ def test_lvm_offers_qcow2_only_for_chains_of_snapshots() -> None:
     lab = Lab.from_dict({"nodes": ["pve1"], "storages": {**STORAGES, "chain": chain}})
     rows = {row["storage"]: row["formats"] for row in lab.get("/nodes/pve1/storage", {"format": 1}) if "formats" in row}
     assert rows["lvm"] == {"default": "raw", "supported": ["raw"]}
-    assert rows["chain"]["supported"] == ["qcow2", "raw"]
+    assert rows["chain"] == {"default": "qcow2", "supported": ["qcow2", "raw"]}
+
+
+def test_a_qcow2_volume_on_lvm_has_its_format_in_its_name() -> None:
+    chain = {**STORAGES["lvm"], "vgname": "vg1", "snapshot-as-volume-chain": 1}
+    guest = {"node": "pve1", "disk": "chain:4G,format=qcow2", "running": False}
+    lab = Lab.from_dict({"nodes": ["pve1"], "storages": {"chain": chain}, "guests": {100: guest}})
+    assert volumes(lab, "chain") == ["vm-100-disk-0.qcow2"]
+    lab.wait_task(lab.post("/nodes/pve1/qemu/100/move_disk", {"disk": "scsi0", "storage": "chain", "format": "raw"}))
+    assert volumes(lab, "chain") == ["vm-100-disk-0.qcow2", "vm-100-disk-1"]
 
 
 def test_only_written_blocks_take_room_and_time() -> None:

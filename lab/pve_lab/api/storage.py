@@ -153,6 +153,8 @@ def _formats(call: Call, section: Section) -> dict[str, Any]:
     rows: dict[str, Any] = {"format": [dict.fromkeys(kind.formats, 1), default]}
     if call.node.release >= (9, 0):
         supported = sorted(call.cluster.storages.formats(section.id))
+        if section.type == "lvm":
+            default = call.cluster.storages.default_format(section.id)
         rows["formats"] = {"default": default, "supported": supported}
     return rows
 

@@ -198,6 +198,8 @@ class Disks:
         last = name.rpartition("/")[2]
         if last.startswith(("subvol-", "basevol-")):
             return "subvol"
+        if kind.name == "lvm" and last.endswith(".qcow2"):
+            return "qcow2"
         return last.rpartition(".")[2] if kind.files and "." in last else "raw"
 
     @staticmethod

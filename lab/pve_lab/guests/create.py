@@ -189,7 +189,7 @@ def allocate(cluster: Cluster, node: Node, entry: VmEntry, drive: Drive, task: T
     if entry.type == "lxc":
         fmt = container_format(kind, size)
     else:
-        fmt = options.pop("format", "") or section.values.get("format") or "raw"
+        fmt = options.pop("format", "") or storages.default_format(storage)
     if fmt not in kind.formats:
         raise Die(f"unsupported format '{fmt}'")
     name = storages.free_name(storage, node.name, vmid, fmt, "subvol" if fmt == "subvol" else "vm")

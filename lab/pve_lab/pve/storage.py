@@ -304,6 +304,13 @@ class Storages:
             return ("raw",)
         return storage_type(section.type).formats
 
+    def default_format(self, storage: str) -> str:
+        """The format of a new volume for which none is asked, or one that the storage lacks (get_formats)."""
+        section = self.definition(storage)
+        if section.type == "lvm":
+            return "qcow2" if "qcow2" in self.formats(storage) else "raw"
+        return section.values.get("format", "raw")
+
     def nodes(self, storage: str) -> set[str] | None:
         """The nodes a definition is limited to, None for all."""
         text = self.definition(storage).values.get("nodes")
@@ -428,7 +435,11 @@ class Storages:
         for number in itertools.count():
             stems = [f"{kind}-{vmid}-disk-{number}" for kind in ("vm", "base", "subvol", "basevol")]
             if not any(stem + suffix in taken for stem in stems for suffix in suffixes):
-                return f"{vmid}/{prefix}-{vmid}-disk-{number}.{format}" if files else f"{prefix}-{vmid}-disk-{number}"
+                name = f"{prefix}-{vmid}-disk-{number}"
+                if files:
+                    return f"{vmid}/{name}.{format}"
+                # LVMPlugin.pm:find_free_diskname
+                return f"{name}.qcow2" if format == "qcow2" else name
         raise AssertionError("unreachable")
 
     def new_guid(self) -> int:

@@ -40,7 +40,7 @@ def allocated(cluster: Cluster, storage: str, source: Volume) -> int:
 def target_format(cluster: Cluster, storage: str, source: str, wanted: str | None, task: Task) -> str:
     """QemuServer.pm:resolve_dst_disk_format: what the target cannot hold becomes its default, without an error."""
     supported = cluster.storages.formats(storage)
-    default = cluster.storages.definition(storage).values.get("format", "raw")
+    default = cluster.storages.default_format(storage)
     if wanted is None:
         return source if source in supported else default
     if wanted in supported:

@@ -120,7 +120,7 @@ class Target:
         fmt = (
             wanted
             if wanted in storages.formats(item.storage) and wanted != "subvol"
-            else definition.values.get("format", "raw")
+            else storages.default_format(item.storage)
         )
         sparse = definition.type == "zfspool" and definition.values.get("sparse") == "1"
         used = data_bytes(item.volume) if sparse else item.volume.size

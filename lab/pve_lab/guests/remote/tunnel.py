@@ -120,7 +120,7 @@ class Tunnel:
         """Create the volume for a mirror, which writes every block."""
         storages, vmid = self.cluster.storages, self.to.vmid
         definition = storages.definition(storage)
-        format = volume.format if volume.format in storages.formats(storage) else "raw"
+        format = volume.format if volume.format in storages.formats(storage) else storages.default_format(storage)
         name = storages.free_name(storage, self.node.name, vmid, format)
         used = data_bytes(volume) if definition.values.get("sparse") == "1" else volume.size
         if definition.type == "lvmthin":
