@@ -14,7 +14,7 @@ options:
   allow_stop:
     description:
       - Whether to shut down a running container, move its volumes, and start it again, even after a failure. This also
-        applies to a VM if only the storage ID of a disk changes. C(move_disk) also shuts a VM down for a disk that
+        applies to a VM if only the storage ID of a disk changes. A VM is also shut down for a disk that
         cannot move while it runs, such as a TPM state, after the other disks have moved.
       - The shutdown is noted in the cluster first, so the next run starts a guest that an interrupted one has left off.
         A guest that you have shut down yourself stays off.

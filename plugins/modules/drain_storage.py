@@ -15,7 +15,7 @@ description:
   - Finds everything on a storage, on every node that has it, and moves the disks of guests to other storages. Several
     guests are moved at a time, the biggest first, with one disk per guest at a time. Each source is deleted after it
     has been copied.
-  - It moves attached and unused disks of VMs, EFI disks, TPM states, cloud-init drives of stopped VMs, volumes of
+  - It moves attached and unused disks of VMs, EFI disks, TPM states, cloud-init drives, volumes of
     containers, and linked clones followed by their templates. Volumes that cannot move are listed in RV(stays) with the
     reason and a remedy. So are replicas, volumes that only snapshots use, orphans, and volumes of guests that no longer
     exist.
@@ -26,7 +26,7 @@ description:
   - ISO images, container templates, backups and snippets are listed but never changed. Only the sources of moved disks
     are deleted.
   - Without O(targets), the module chooses targets by content type and free space, and so that replication and live
-    migration stay possible.
+    migration stay possible. It prefers targets on which guests can still take snapshots.
   - Each move is checked as in M(pve.mobility.move_disk) just before it starts. A guest that cannot be moved does not
     stop the others. After an interruption, run the same task again to resume.
   - The task prints its progress, one line per step.

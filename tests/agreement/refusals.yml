@@ -312,11 +312,13 @@ harm:
   disk-tpm-iscsi: the VM no longer starts
   guest-stranded: the migration hangs for ever
   ha-partner-stuck: the HA manager takes a partner along whose own move is blocked
+  last-twin: no guest of a negative affinity rule runs; a twin that is off on purpose only warns
   link-mtu: the user's own minimum; for moves it warns
   node-shutting-down: the guest arrives, and goes down with the node
   link-speed: the user's own minimum; for moves it warns
   memory: more would be in use than the target has; assigning more only warns
   network-corosync: only when that network is being chosen; for moves it warns
+  network-split: running guests no longer reach each other
   network-unproven: only when that network is being chosen
   no-target: there is no node to move to
   node-cordoned: the node is about to be restarted or worked on
@@ -330,6 +332,7 @@ harm:
   shared-flag: the guest arrives without its disks
   ssh-fails: the guest is shut down for a move that cannot reach its target
   storage-server: running guests lose their disks
+  uplink-lost: the running guest loses its gateway, or its whole network
   volume-in-use: a volume is deleted or overwritten that another guest uses
   vlan-missing: the running guest loses its network
   zfs-snapshots-lost: the snapshots of other tools are destroyed with the source

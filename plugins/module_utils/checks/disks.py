@@ -17,7 +17,7 @@ from ..model.storage.disk import DiskKind, is_foreign, owner_of, volume_name
 from ..model.storage.storage_types import ZFS
 from ..model.storage.storages import DISK_CONTENT, accepted_disk_content
 from ..model.zfs.zfs_space import SpaceNeed
-from . import disk_size, formats, receiving_pool, sources, thin_pools, zfs
+from . import disk_size, formats, receiving_pool, snapshot_support, sources, thin_pools, zfs
 from .devices import TPM_ADDRESS_SINCE
 from .finding import Finding, Kind, Severity
 
@@ -31,6 +31,7 @@ HEADROOM = receiving_pool.HEADROOM
 UNHEALTHY = receiving_pool.UNHEALTHY
 METADATA = thin_pools.METADATA
 THIN_LOST = formats.THIN_LOST
+SNAPSHOTS_UNSUPPORTED = snapshot_support.UNSUPPORTED
 FOREIGN_SNAPSHOTS_LOST = zfs.SNAPSHOTS_LOST
 FOREIGN_SNAPSHOTS_UNKNOWN = zfs.SNAPSHOTS_UNKNOWN
 NO_SIZE = Kind("disk-no-size", Severity.BLOCK)
@@ -90,6 +91,7 @@ def check_each_disk(moves: Sequence[DiskMove]) -> Iterator[Finding]:
         check_disk_encryption,
         check_volume_has_size,
         check_disk_stays_thin,
+        snapshot_support.check_snapshots_after_disk_move,
     )
     for move in moves:
         checks = of_new_id if move.renamed else of_copy

@@ -27,6 +27,7 @@ from . import (
     ha,
     ha_rules,
     lifelines,
+    local_networks,
     locks,
     media,
     migration_network,
@@ -42,6 +43,7 @@ from . import (
     replication,
     restarts,
     shared_flag,
+    snapshot_support,
     space,
     start_again,
     storage,
@@ -82,6 +84,8 @@ GUEST_CHANGES_NODE: Effect[MoveFacts] = Effect(
         capacity.check_cpu_count,
         capacity.check_cpu_use,
         network.check_network_devices,
+        local_networks.check_uplinks,
+        local_networks.check_peers_of_move,
         migration_network.check_target_address,
         ha.check_ha_manager_state,
         ha.check_ha_rules,
@@ -110,6 +114,7 @@ GUEST_CHANGES_NODE: Effect[MoveFacts] = Effect(
         formats.check_volume_formats,
         disk_size.check_sizes_for_move,
         formats.check_thin_provisioning,
+        snapshot_support.check_snapshots_after_migration,
         formats.check_ignored_storage_map,
         blocking.check_local_snapshots,
         blocking.check_linked_clones,
@@ -122,7 +127,7 @@ GUEST_CHANGES_NODE: Effect[MoveFacts] = Effect(
 
 GUEST_IS_SHUT_DOWN: Effect[GuestShutdown] = Effect(
     [
-        lifelines.check_lifelines,
+        lifelines.check_consents,
         start_again.check_start_on_own_node,
         rebalancing.check_rebalancing_at_start,
         storage_servers.check_shutdown_of_server,
@@ -153,6 +158,7 @@ GUEST_ENTERS_CLUSTER: Effect[MoveFacts] = Effect(
         space.check_move_space,
         disk_size.check_sizes_for_move,
         formats.check_thin_provisioning,
+        snapshot_support.check_snapshots_after_migration,
         encryption.check_move_encryption,
     ]
 )

@@ -105,7 +105,18 @@ def _way_through_third_storage(move: MoveFacts, volume: VolumeTransfer, target: 
     for third in (storage for storage in here if storage.shared and takes_it(storage, arrival)):
         then = f"then the container, and then the volume to {target.id} (`{move_disk(target)}`)"
         return f"go by way of {third.id}: first move the volume there (`{move_disk(third)}`), {then}"
+    for third in (storage for storage in state.storages if takes_it(storage, arrival) and not storage.shared):
+        if volume.storage is not None and _can_copy_format(move, volume, volume.storage, third):
+            first = f"first migrate the container with target_storage={volume.storage.id}:{third.id}"
+            return f"go by way of {third.id}: {first}, then move the volume to {target.id} (`{move_disk(target)}`)"
+    for third in (storage for storage in here if not storage.shared and _can_send_raw(storage, target)):
+        then = f"then migrate the container with target_storage={third.id}:{target.id}"
+        return f"go by way of {third.id}: first move the volume there (`{move_disk(third)}`), {then}"
     return ""
+
+
+def _can_send_raw(source: Storage, target: Storage) -> bool:
+    return source.can.movable and source.can.exports_raw and target.can.imports_raw
 
 
 def _can_copy_format(move: MoveFacts, volume: VolumeTransfer, source: Storage, target: Storage) -> bool:

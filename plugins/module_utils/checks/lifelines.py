@@ -10,17 +10,25 @@ from dataclasses import replace
 from ..model.moves.shutdown import GuestShutdown, Occasion
 from ..model.verdicts.lifelines import gateway_address
 from .finding import Finding, Kind, Severity
+from .twins import LAST, check_last_twin
 
 CONTROLLER = Kind("controller-stops", Severity.BLOCK)
 CUT = Kind("connection-cut", Severity.BLOCK)
-CONSENTS = (CONTROLLER.id, CUT.id)
+LAST_TWIN = LAST
+CONSENTS = (CONTROLLER.id, CUT.id, LAST_TWIN.id)
+"""The IDs of the findings that neither another target nor staying on the node avoids."""
 
 _ELSEWHERE = "run Ansible on a machine outside the cluster"
 _SAME_NETWORK = "run Ansible in the nodes' own network, where it needs no gateway, and accept this"
 _ONBOOT = "set onboot (Start at boot) for it"
 
 
-def check_lifelines(shutdown: GuestShutdown) -> Iterator[Finding]:
+def check_consents(shutdown: GuestShutdown) -> list[Finding]:
+    """Return the findings of :data:`CONSENTS`."""
+    return with_all_consents([*_check_lifelines(shutdown), *check_last_twin(shutdown)])
+
+
+def _check_lifelines(shutdown: GuestShutdown) -> Iterator[Finding]:
     """Report that the run ends with the controller, and that nobody may be left to start it or the gateway again."""
     config, guest = shutdown.config, shutdown.guest
     if config is None:
@@ -42,7 +50,7 @@ def check_lifelines(shutdown: GuestShutdown) -> Iterator[Finding]:
     elif config.controller and not (node_brings_it_back or shutdown.is_one_task):
         message = f"nothing would start the Ansible controller {guest.label} again after its shutdown"
         found.append(CUT.found(message, way=_way_by_reboot(shutdown, starts_at_boot) or _ELSEWHERE))
-    yield from with_all_consents(found)
+    yield from found
 
 
 def _way_by_reboot(shutdown: GuestShutdown, starts_at_boot: bool) -> str:
@@ -56,13 +64,13 @@ def _way_by_reboot(shutdown: GuestShutdown, starts_at_boot: bool) -> str:
 
 
 def with_all_consents(findings: Iterable[Finding]) -> list[Finding]:
-    """Return the findings, of which those of this file name all of their IDs, so that one ``accept`` is enough."""
+    """Return the findings, of which the blocking consents name all of their IDs, so that one ``accept`` is enough."""
     findings = list(findings)
-    present = {found.id for found in findings}
+    present = {found.id for found in findings if found.id in CONSENTS and found.severity is Severity.BLOCK}
     accept = ",".join(name for name in CONSENTS if name in present)
     return [
         replace(found, remedy=f"{found.evidence['way']}. To take the risk, set accept={accept}")
-        if found.id in CONSENTS
+        if found.id in present and found.severity is Severity.BLOCK
         else found
         for found in findings
     ]

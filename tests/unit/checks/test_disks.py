@@ -60,6 +60,7 @@ CASES: dict[str, tuple[str, DiskMove, DiskMove]] = {
         move(target=replace(THIN, metadata=ThinMetadata(GIB, GIB // 2))),
     ),
     "live from a block device": ("thin-lost", move(ON_TANK, THIN, running=True), move(target=THIN, running=True)),
+    "raw file": ("snapshots-unsupported", move(ON_TANK, NFS), replace(move(ON_TANK, NFS), format="qcow2")),
     "no key": ("key-not-loaded", move(target=TANK, target_locked_by="tank"), move(target=TANK)),
     "no size": (
         "disk-no-size",

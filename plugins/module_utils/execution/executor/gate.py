@@ -14,6 +14,7 @@ from ...common.quantity import and_more
 from ...model.cluster.resources import Guest
 from ...model.moves.in_flight import MovesInFlight
 from ...model.moves.move import Mode
+from ...planning.placement.plan import Fate
 from ...planning.placement.policy import Pinned
 from ...work.claims import Claims
 from ..move.admission import (
@@ -116,7 +117,12 @@ class MoveGate:
         arriving = {moving.vmid: moving.target for moving in going}
         following = {entry.move.guest: entry.move.target for entry in self.state.entries.values() if entry.open}
         entry = self.state.of_guest(guest.vmid)
-        around = replace(self.view.around(arriving, following, others), planned=entry.move if entry else None)
+        around = replace(
+            self.view.around(arriving, following, others),
+            planned=entry.move if entry else None,
+            sources={item.move.guest: item.move.source for item in self.state.entries.values()},
+            stopping={stay.guest for stay in self.state.stays if stay.fate is Fate.STOP},
+        )
         if self.exact:
             request = replace(self.request, guest=str(guest.vmid), targets=targets)
             decision = decide_move(self.view.session, request, around)

@@ -13,6 +13,7 @@ from collections.abc import Collection
 from dataclasses import dataclass, field, replace
 
 from ...model.moves.move import Mode
+from ...model.verdicts.local_networks import local_nics
 from ...model.verdicts.protection import lost_by_move
 from ...planning.placement.affinity import Affinity
 from ...planning.placement.moves import MoveBuilder, find_node
@@ -101,7 +102,7 @@ class Handover:
         levels = node_versions(state, releases_only=True)
         if levels[target] < levels[guest.node] or self.trial.untried_version(entry, target):
             return False
-        if lost_by_move(state, guest, guest.node, target):
+        if lost_by_move(state, guest, guest.node, target) or local_nics(state, guest):
             return False
         arriving = self._may_arrive_on(target) - {guest.vmid}
         judged = movers.judge(movers.move(guest, find_node(state, target), arriving=arriving))

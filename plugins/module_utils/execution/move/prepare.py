@@ -41,6 +41,7 @@ from ...model.moves.move import Mode, MoveFacts
 from ...model.records.recovery import dead_node_remedy
 from ...model.replication.jobs import ReplicationJob
 from ...model.state import ClusterState
+from ...model.verdicts.local_networks import Whereabouts, local_nics
 from ...planning.placement.grade import TargetGrade, grade_by_findings, nodes_with_worse_copy
 from ...planning.placement.moves import check_storages, find_mode, judge_cluster_scope
 from ...planning.placement.options import Options
@@ -105,6 +106,8 @@ class MoveContext:
     :ivar following: the target of each guest that the caller will move later, by VMID.
     :ivar others: the moves in progress that the caller has not started itself.
     :ivar planned: the move as the caller's plan has it.
+    :ivar sources: the node on which each guest of the caller's plan was, by VMID.
+    :ivar stopping: the guests that the caller shuts down.
     """
 
     state: ClusterState | None
@@ -114,6 +117,12 @@ class MoveContext:
     following: Mapping[int, str] = field(default_factory=dict)
     others: MovesInFlight = field(default_factory=MovesInFlight)
     planned: Move | None = None
+    sources: Mapping[int, str] = field(default_factory=dict)
+    stopping: Collection[int] = ()
+
+    @property
+    def whereabouts(self) -> Whereabouts:
+        return Whereabouts({**self.sources, **self.judge.homes}, {**self.following, **self.arriving}, self.stopping)
 
 
 def decide_move(session: Session, request: MoveRequest, around: MoveContext | None = None) -> MoveDecision:
@@ -172,9 +181,13 @@ def snapshot_for_moves(
         )
 
     state = read_of(chosen)
+    # The guests beside it may share a network that ends at their node.
+    in_full = {item.node for item in moving if local_nics(state, item)}
     if any(wanted_device_counts(state.config(item.vmid)) for item in moving):
         # The VMs on a target may hold its mapped devices.
-        state = read_of([*chosen, *(item for item in seen.guests if item.running and item.node in targets)])
+        in_full.update(targets)
+    if in_full:
+        state = read_of([*chosen, *(item for item in seen.guests if item.running and item.node in in_full)])
     return with_other_volume_users(session, state, moving)
 
 
@@ -316,6 +329,7 @@ def _choose_target(session: Session, request: MoveRequest, around: MoveContext, 
             homeward=around.judge.homes.get(guest.vmid) == name,
             terms=around.judge.terms,
             max_pause=request.max_pause,
+            whereabouts=around.whereabouts,
         )
         findings = [] if request.preflight == "skip" else list(judge_move(facts))
         if around.state is None and request.preflight != "skip":

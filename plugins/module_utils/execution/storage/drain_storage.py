@@ -15,9 +15,12 @@ from typing import Any
 
 from ...api.errors import Invalid, Lost, MobilityError, TaskFailed, TimedOut, TransientError
 from ...api.session import Session
+from ...checks.disks import CLOUDINIT, SNAPSHOTS_UNSUPPORTED
+from ...checks.finding import Finding
 from ...checks.judge import disk_kinds
 from ...checks.protection import OFFSITE_LOST
 from ...checks.receiving_pool import HEADROOM, UNHEALTHY
+from ...checks.twins import LAST
 from ...checks.zfs import SNAPSHOTS_LOST, SNAPSHOTS_UNKNOWN
 from ...common.codec import serialize
 from ...common.quantity import format_count
@@ -30,6 +33,7 @@ from ...planning.storage.content import FoundVolume, VolumeRole
 from ...planning.storage.storage_drain import DrainOptions, DrainPlan, PlannedMove, plan_storage_drain
 from ...work.claims import Claims
 from ...work.engine import OUTAGE, WorkGroup, poll_until_over, wait
+from ...work.record import Records
 from ...work.report import SILENT, Report, Row
 from ..common_options import build_request, check_minimum, parse_accept, unique_names
 from ..guest.closing import close_run
@@ -46,13 +50,26 @@ from .move_disk import finished_values, read_guest_start
 from .mover import POLL, DiskMover
 from .prepare import admit_disks
 from .request import DiskRequest
+from .shutdown import may_have_stopped_vm
 from .work import DiskWork
 
 FRESH = 30.0
 """Maximum age in seconds of lists of all guests, or of all volumes of a storage."""
 LONG = 90.0
 """Maximum pause in seconds between polls of a long copy."""
-_WARNINGS = (OFFSITE_LOST.id, UNHEALTHY.id, HEADROOM.id, SNAPSHOTS_LOST.id, SNAPSHOTS_UNKNOWN.id)
+_WARNINGS = frozenset(
+    kind.id
+    for kind in (
+        OFFSITE_LOST,
+        UNHEALTHY,
+        HEADROOM,
+        SNAPSHOTS_LOST,
+        SNAPSHOTS_UNKNOWN,
+        SNAPSHOTS_UNSUPPORTED,
+        CLOUDINIT,
+        LAST,
+    )
+)
 """The IDs of the findings that the result repeats as warnings."""
 
 
@@ -121,7 +138,7 @@ def run(
         "lost": [],
         "waiting": [],
         "excluded": sorted(request.options.exclude),
-        "warnings": list(dict.fromkeys(f"{item.message}." for item in findings if item.id in _WARNINGS)),
+        "warnings": list(dict.fromkeys(_warning(item) for item in findings if item.id in _WARNINGS)),
         **_remaining_content(plan),
         "diff": {
             "before": {volid: plan.storage for move in plan.moves for volid in move.volids},
@@ -148,6 +165,11 @@ def run(
     if failure:
         raise TaskFailed(failure, **finished)
     return result | finished | {"warnings": [*result["warnings"], *finished["warnings"]]}
+
+
+def _warning(found: Finding) -> str:
+    """Return a finding as a sentence. Only its remedy names the format that keeps snapshots."""
+    return f"{found.with_remedy if found.id == SNAPSHOTS_UNSUPPORTED.id else found.message}."
 
 
 def _carry_out(drain: StorageDrain) -> MobilityError | None:
@@ -189,7 +211,7 @@ def _read_and_plan(session: Session, request: StorageDrainRequest) -> tuple[Stor
         rights, ["drain_storage"], "to move the disks", storage=sorted({move.target for move in plan.moves})
     )
     stopping = [move.guest.vmid for move in plan.moves if move.stop]
-    require_privileges(rights, ["drain_storage.stop"] if stopping else (), "to stop containers", vmid=stopping)
+    require_privileges(rights, ["drain_storage.stop"] if stopping else (), "to shut guests down", vmid=stopping)
     for move in plan.moves:
         new_id.require_rights(rights, move.guest, move.new_id)
     return reading, plan
@@ -198,15 +220,18 @@ def _read_and_plan(session: Session, request: StorageDrainRequest) -> tuple[Stor
 def _plan_pending_restarts(
     session: Session, options: DrainOptions, reading: StorageReading, plan: DrainPlan
 ) -> list[PlannedMove]:
-    """Return containers that an interrupted run has moved and not started again, as moves without disks."""
+    """Return guests that an interrupted run has moved and not started again, as moves without disks."""
     if not options.allow_stop:
         return []
     places = reading.inventory.places
     moving = {move.guest.vmid for move in plan.moves}
+    records = Records(session)
     found = {}
     for guest in reading.state.guests:
         config = reading.state.config(guest.vmid)
-        if guest.type != "lxc" or guest.vmid in moving or config is None:
+        if guest.vmid in moving or config is None:
+            continue
+        if guest.type == "qemu" and not may_have_stopped_vm(records, guest, config, FRESH):
             continue
         node_storages = places.get(guest.node, {})
         possible_targets = set(options.targets or node_storages) - {plan.storage}
@@ -265,7 +290,7 @@ class StorageDrain:
 
     @property
     def changed(self) -> bool:
-        """Whether a disk has moved, or a container was started."""
+        """Whether a disk has moved, or a guest was started."""
         moves = [*(row["moves"] for row in self.done), *(mover.work.moves for mover in self.movers.items.values())]
         return any(moves) or any(row["state"] == "started" for row in self.done)
 

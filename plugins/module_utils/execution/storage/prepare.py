@@ -38,6 +38,7 @@ from ...model.storage.disk import Disk, DiskKind
 from ...model.storage.storage_types import ZFS
 from ...model.storage.storages import accepted_disk_content
 from ...planning.placement.options import Options
+from ...planning.storage.offline_disks import keys_that_need_shutdown, with_offline_disks
 from ...work.claims import Claim, Claims
 from ..changes import refuse_blocking
 from ..locate import find_guest, read_resources
@@ -54,7 +55,7 @@ from .inventory import StorageReading
 from .old_disks import require_sources_unneeded
 from .orphans import Orphans, find_orphans
 from .request import DiskRequest, wanted_disks
-from .shutdown import keys_that_need_shutdown, plan_pending_restart, plan_shutdown, with_offer_to_stop
+from .shutdown import plan_pending_restart, plan_shutdown, with_offer_to_stop
 from .shutdown_checks import judge_shutdown_for_disks
 from .snapshot_ids import plan_rewrite
 from .work import DiskStep, DiskWork
@@ -298,9 +299,9 @@ def _judge(decision: DiskDecision, work: DiskWork) -> None:
     # A move that is in progress was checked before it started.
     started = {step.disk.key for step in work.steps if step.task is not None}
     moves = [move for move in decision.moves if move.disk.key not in started]
-    offline = keys_that_need_shutdown(moves, request)
+    offline = keys_that_need_shutdown(moves, request.accept)
     if offline and request.allow_stop:
-        moves = [replace(move, running=False) if move.disk.key in offline else move for move in moves]
+        moves = with_offline_disks(moves, offline)
         for step in work.steps:
             step.offline = step.disk.key in offline
         work.steps.sort(key=lambda step: step.offline)

@@ -12,10 +12,8 @@ from ...api.errors import Invalid
 from ...api.session import Session
 from ...api.task_list import TaskList
 from ...checks.finding import Finding
-from ...checks.judge import judge_disks
 from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import GuestConfig
-from ...model.moves.disk_move import DiskMove
 from ...model.storage.disk import DiskKind
 from ...model.storage.storages import storage_aliases
 from ...planning.placement.options import Options
@@ -24,16 +22,6 @@ from ..power.owed import has_note
 from .in_progress import find_running_disk_move, find_running_shutdown, was_stopped_by_earlier_run
 from .request import DiskRequest
 from .work import DiskWork
-
-
-def keys_that_need_shutdown(moves: Sequence[DiskMove], request: DiskRequest) -> set[str]:
-    """Return the disks of a running VM that only a shutdown lets move, such as its TPM state."""
-
-    def obstacles(move: DiskMove) -> set[str]:
-        return {finding.id for finding in Options(request.accept).blocking(judge_disks([move]))}
-
-    live = (move for move in moves if move.running and not move.renamed)
-    return {move.disk.key for move in live if obstacles(move) and not obstacles(replace(move, running=False))}
 
 
 def with_offer_to_stop(findings: Sequence[Finding], request: DiskRequest) -> list[Finding]:
@@ -56,7 +44,7 @@ def plan_shutdown(session: Session, work: DiskWork, config: GuestConfig, history
     if not read.is_running(session, guest):
         for step in work.steps:
             step.offline = False
-        may_be_ours = request.allow_stop and (needs_stop or _may_have_stopped_vm(session, guest, config))
+        may_be_ours = request.allow_stop and (needs_stop or may_have_stopped_vm(Records(session), guest, config))
         work.restart = may_be_ours and was_stopped_by_earlier_run(session, guest, history, unmoved=True)
         return
     if not needs_stop:
@@ -84,7 +72,7 @@ def plan_pending_restart(session: Session, guest: Guest, config: GuestConfig, re
         return None
     # A change of the storage ID leaves no task.
     renamed = len(storage_aliases(read.storages(session), request.storage)) > 1
-    if guest.type != "lxc" and not renamed and not _may_have_stopped_vm(session, guest, config):
+    if guest.type != "lxc" and not renamed and not may_have_stopped_vm(Records(session), guest, config):
         return None
     history, upid = find_running_disk_move(session, guest)
     if upid is None and config.lock is not None:
@@ -94,6 +82,9 @@ def plan_pending_restart(session: Session, guest: Guest, config: GuestConfig, re
     return DiskWork(guest, request, [], digest=config.digest, phase="look", restart=True)
 
 
-def _may_have_stopped_vm(session: Session, guest: Guest, config: GuestConfig) -> bool:
-    """Return whether a run may have shut a VM down to copy a disk. Most VMs are never shut down for that."""
-    return any(disk.kind is DiskKind.TPMSTATE for disk in config.disks) or has_note(Records(session).all(), guest)
+def may_have_stopped_vm(records: Records, guest: Guest, config: GuestConfig, fresh: float = 0.0) -> bool:
+    """Return whether a run may have shut a VM down to copy a disk. Most VMs are never shut down for that.
+
+    :param fresh: the age in seconds up to which the records are used again.
+    """
+    return any(disk.kind is DiskKind.TPMSTATE for disk in config.disks) or has_note(records.all(fresh), guest)

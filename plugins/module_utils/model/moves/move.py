@@ -21,6 +21,7 @@ from ..records.guest_changes import GuestChanges
 from ..replication.jobs import ReplicationJob
 from ..state import ClusterState
 from ..storage.disk import DiskKind
+from ..verdicts.local_networks import Whereabouts
 from .discs import discs_to_eject, without_discs
 from .predicted_precondition import local_disks, predict_precondition
 from .shutdown import GuestShutdown, Occasion, ShutdownTerms
@@ -75,6 +76,7 @@ class MoveFacts:
     :ivar homeward: whether the target is the node from which the same work has taken the guest.
     :ivar max_pause: the user's limit for the pause of a live move in seconds; 0 for none. Planners leave it out, so
         that no VM restarts to be spared a pause.
+    :ivar whereabouts: what the same work does with other guests; None while a plan has yet to decide that.
     """
 
     guest: Guest
@@ -98,6 +100,7 @@ class MoveFacts:
     homeward: bool = False
     terms: ShutdownTerms = field(default_factory=ShutdownTerms)
     max_pause: float = 0.0
+    whereabouts: Whereabouts | None = field(default_factory=Whereabouts)
 
     @classmethod
     def for_start(cls, shutdown: GuestShutdown, node: Node) -> MoveFacts:

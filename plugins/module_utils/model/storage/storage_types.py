@@ -31,6 +31,7 @@ class StorageType:
     :ivar formats: the formats that a volume can have.
     :ivar thin: whether a volume takes only what is written, or which option decides.
     :ivar movable: whether Proxmox VE can copy a local volume to another node.
+    :ivar own_snapshots: whether it takes snapshots of raw volumes and subvolumes; None if that is unknown.
     :ivar snapshots_travel: the volumes whose snapshots are copied with them: ``all``, ``plain`` ones (raw and subvol),
         or none (empty). A qcow2 file has its snapshots inside.
     :ivar exports_raw, imports_raw: whether the storage can send, and receive, a raw volume as a stream.
@@ -57,6 +58,7 @@ class StorageType:
     formats: frozenset[str] = frozenset({"raw"})
     thin: Literal["always", "never", "sparse", "preallocation"] = "always"
     movable: bool = False
+    own_snapshots: bool | None = None
     snapshots_travel: Literal["", "all", "plain"] = ""
     exports_raw: bool = False
     imports_raw: bool = False
@@ -71,34 +73,51 @@ class StorageType:
     one_server: bool = False
     iscsi_url: bool = False
 
+    def takes_snapshots(self, form: str | None) -> bool | None:
+        """Return whether a volume of this format can have snapshots; None if that is unknown."""
+        return True if form == "qcow2" and self.built_in else self.own_snapshots
 
-_BLOCKS = StorageType(located=True, exports_raw=True, imports_raw=True, exports_containers=True, shows_holes="no")
+
+_BLOCKS = StorageType(
+    located=True, own_snapshots=False, exports_raw=True, imports_raw=True, exports_containers=True, shows_holes="no"
+)
 _FILES = replace(_BLOCKS, files=True, formats=_IMAGES, thin="preallocation", shows_holes="yes")
 _SHARE = replace(_FILES, shared=True, mounted=True, shows_holes="maybe")
 TYPES: dict[str, StorageType] = {
     "dir": replace(_FILES, movable=True, formats=_IMAGES | {"subvol"}),
-    "btrfs": replace(_FILES, movable=True, formats=frozenset({"raw", "subvol"}), snapshots_travel="plain"),
+    "btrfs": replace(
+        _FILES, movable=True, formats=frozenset({"raw", "subvol"}), own_snapshots=True, snapshots_travel="plain"
+    ),
     "nfs": replace(_SHARE, one_server=True),
     "cifs": replace(_SHARE, one_server=True, io_uring_trouble=True),
     "glusterfs": replace(_SHARE, exports_containers=False),
     "cephfs": replace(_SHARE, exports_containers=False, formats=frozenset({"raw"})),
     "lvm": replace(_BLOCKS, movable=True, thin="never", io_uring_trouble=True, rounds_to=4 * _MIB),
-    LVM_THIN: replace(_BLOCKS, node_local=True, movable=True, filled_by_mirror=True, rounds_to=4 * _MIB),
-    "rbd": replace(_BLOCKS, shared=True, rounds_to=_MIB, shows_holes="yes"),
+    LVM_THIN: replace(
+        _BLOCKS, node_local=True, movable=True, own_snapshots=True, filled_by_mirror=True, rounds_to=4 * _MIB
+    ),
+    "rbd": replace(_BLOCKS, shared=True, own_snapshots=True, rounds_to=_MIB, shows_holes="yes"),
     ZFS: StorageType(
         node_local=True,
         located=True,
         movable=True,
         thin="sparse",
+        own_snapshots=True,
         snapshots_travel="all",
         own_stream=True,
         exports_containers=True,
         rounds_to=_MIB,
         shows_holes="no",
     ),
-    "zfs": StorageType(shared=True, located=True, thin="sparse", one_server=True, iscsi_url=True, rounds_to=_MIB),
-    "iscsi": StorageType(shared=True, thin="never", exports_raw=True, one_server=True, shows_holes="no"),
-    "iscsidirect": StorageType(shared=True, thin="never", exports_raw=True, one_server=True, iscsi_url=True),
+    "zfs": StorageType(
+        shared=True, located=True, thin="sparse", own_snapshots=True, one_server=True, iscsi_url=True, rounds_to=_MIB
+    ),
+    "iscsi": StorageType(
+        shared=True, thin="never", own_snapshots=False, exports_raw=True, one_server=True, shows_holes="no"
+    ),
+    "iscsidirect": StorageType(
+        shared=True, thin="never", own_snapshots=False, exports_raw=True, one_server=True, iscsi_url=True
+    ),
     "pbs": StorageType(shared=True),
     ESXI: StorageType(shared=True),
     "drbd": StorageType(built_in=False, shared=True, smallest=3 * _MIB, pads=True),

@@ -56,6 +56,16 @@ class Storage:
         """Whether guests can have disks on it."""
         return bool(accepted_disk_content(self.content))
 
+    def holds(self, form: str) -> bool:
+        """Return whether volumes can have this format. LVM has qcow2 for snapshots as volume chains."""
+        return form in self.can.formats or (form == "qcow2" and self.chained)
+
+    def resulting_format(self, current: str | None) -> str:
+        """Return the format that a migration gives a disk here: its own if that is supported."""
+        if current is not None and self.holds(current):
+            return current
+        return "qcow2" if self.chained and not self.can.files else "raw"
+
     def on(self, node: str) -> bool:
         """Return whether the storage is enabled and defined for a node.
 

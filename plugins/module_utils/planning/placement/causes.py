@@ -18,6 +18,7 @@ from ...checks import (
     encryption,
     formats,
     ha,
+    local_networks,
     media,
     node_dependencies,
     nodes,
@@ -70,6 +71,7 @@ _DEMANDS = frozenset(
         formats.FORMAT,
         ha.NODE_AFFINITY,
         ha.RULE,
+        local_networks.UPLINK,
         placement.STRICT,
         storage.NOT_ON_TARGET,
         node_dependencies.AFFINITY,
@@ -103,7 +105,8 @@ def blame_closed_node(why: TargetRefusals, movers: MoveBuilder, to: Collection[s
     for node in movers.state.nodes:
         if node.takes_guests or node.name in homes or (to is not None and node.name not in to):
             continue
-        blocking = [found for guest in why.unit for found in movers.judge(movers.move(guest, node)).blocking]
+        moves = (movers.move(guest, node, others_follow=True) for guest in why.unit)
+        blocking = [found for move in moves for found in movers.judge(move).blocking]
         if blocking and _CLOSED.issuperset(found.id for found in blocking):
             why.blocked(node.name, blocking[:1])
             why.near = frozenset({node.name})

@@ -8,6 +8,7 @@ from collections.abc import Collection, Iterable
 from typing import NamedTuple
 
 from ...checks.finding import Finding
+from ...checks.local_networks import SPLIT
 from ...checks.placement import YIELDS
 from ...checks.protection import BACKUP_LOST
 from ...checks.receiving_pool import UNHEALTHY, is_unhealthy
@@ -21,7 +22,8 @@ class TargetGrade(NamedTuple):
 
     :ivar missing_replicas: the number of guests that have replicas, but none on the target. The move would displace a
         replica.
-    :ivar breaches: the number of preferred placement rules that would yield, and of backups that would end.
+    :ivar breaches: the number of preferred placement rules that would yield, of backups that would end, and of
+        networks whose guests would be separated.
     :ivar incomplete_replicas: the number of guests whose replica on the target lacks data, unlike another one.
     :ivar unhealthy_pool: whether the data would go to a pool that is in trouble.
     """
@@ -67,7 +69,7 @@ def grade_by_findings(
     """
     return TargetGrade(
         missing_replicas=missing_replicas(target, [replicas]),
-        breaches=sum(finding.id in (YIELDS.id, BACKUP_LOST.id) for finding in findings),
+        breaches=sum(finding.id in (YIELDS.id, BACKUP_LOST.id, SPLIT.id) for finding in findings),
         incomplete_replicas=int(target in worse_copies),
         unhealthy_pool=any(finding.id == UNHEALTHY.id for finding in findings),
     )

@@ -20,6 +20,7 @@ from ...model.guests.precondition import Precondition
 from ...model.moves.move import Mode, MoveFacts, default_move_mode
 from ...model.moves.predicted_precondition import predict_precondition
 from ...model.state import ClusterState
+from ...model.verdicts.local_networks import Whereabouts
 from .options import Options
 
 
@@ -78,12 +79,14 @@ class MoveBuilder:
         *,
         eject: bool = False,
         same_pool: bool = False,
+        others_follow: bool = False,
     ) -> MoveFacts:
         """Return the facts about moving the guest to the target. Nothing is moved.
 
         :param mode: the migration mode; None for the one that keeps the guest running or stopped as it is.
         :param eject: whether discs that the target lacks are taken out.
         :param same_pool: whether a storage that the target lacks is replaced by its ID for the same pool.
+        :param others_follow: whether the other guests of its node leave too, for targets that are still open.
         """
         state = self.state
         precondition = self.foreseen.get(guest.vmid)
@@ -112,6 +115,7 @@ class MoveBuilder:
             eject=eject,
             homeward=self.options.homes.get(guest.vmid) == target.name,
             terms=self.options.terms,
+            whereabouts=None if others_follow else Whereabouts(self.options.homes),
         )
 
     def judge(self, facts: MoveFacts) -> JudgedMove:
@@ -136,7 +140,7 @@ class MoveBuilder:
         """Return what blocks a guest by node, fewest findings first; empty as soon as one node can take it."""
         found = {}
         for target in targets:
-            blocking = self.judge(self.move(guest, target)).blocking
+            blocking = self.judge(self.move(guest, target, others_follow=True)).blocking
             # The controller and the gateway can leave. It is the run that needs a consent.
             found[target.name] = tuple(item for item in blocking if item.id not in CONSENTS)
             if not found[target.name]:

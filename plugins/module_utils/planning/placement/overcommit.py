@@ -29,7 +29,7 @@ def offer_overcommit(
         return
     node = find_node(movers.state, name)
     others = arriving.get(name, frozenset())
-    moves = [movers.move(guest, node, arriving=others) for guest in why.unit if guest.node != name]
+    moves = [movers.move(guest, node, arriving=others, others_follow=True) for guest in why.unit if guest.node != name]
     blocking = {found.id for move in moves for found in movers.judge(move).blocking}
     if blocking - {MEMORY.id} or not ledger.fits(name, _filled_on_thin_pools(moves)):
         return

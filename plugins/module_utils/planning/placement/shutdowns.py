@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Judges the shutdowns of a plan: those of guests that stay, and whether a restart migration would end the run."""
+"""Judges what depends on a whole round: the shutdowns of guests that stay, and the consents that its moves need."""
 
 from __future__ import annotations
 
@@ -9,12 +9,13 @@ from dataclasses import replace
 
 from ...checks.finding import Finding
 from ...checks.judge import judge_shutdown
-from ...checks.lifelines import CONSENTS, check_lifelines, with_all_consents
+from ...checks.lifelines import CONSENTS, check_consents, with_all_consents
 from ...checks.restarts import HA_LIMIT, PENDING, UNPROVEN_BOOT
 from ...model.cluster.resources import Guest
 from ...model.moves.move import Mode
 from ...model.moves.shutdown import GuestShutdown, Occasion
 from ...model.state import ClusterState
+from .networks import check_networks_of_plan
 from .plan import Fate, How, Move, Stay
 from .policy import Pinned, Policy
 
@@ -39,7 +40,7 @@ def judge_shutdowns(
             shutdown = GuestShutdown(
                 guest, state, Occasion.MIGRATION, managed=move.ha, terms=policy.judge.terms, reboot_possible=possible
             )
-            findings += [replace(found, guest=guest.vmid) for found in check_lifelines(shutdown)]
+            findings += [replace(found, guest=guest.vmid) for found in check_consents(shutdown)]
     off = frozenset(stay.guest for stay in stays if stay.fate is Fate.STOP)
     judged = []
     for stay in stays:
@@ -48,6 +49,7 @@ def judge_shutdowns(
             found = judge_shutdown(_shutdown_of_stayer(state, policy, guest, off, by_maintenance))
         findings += found
         judged.append(_with_findings(stay, found, policy) if found else stay)
+    findings += check_networks_of_plan(state, policy, moves, stays)
     return judged, with_all_consents(findings)
 
 

@@ -40,7 +40,8 @@ def plan_spread(state: ClusterState, guests: Sequence[Guest], policy: Policy, *,
     for guest in guests:
         found = chosen.get(guest.vmid)
         target, reason = (found.target, found.reason) if found else (targets[0], "")
-        facts = movers.move(guest, find_node(state, target), Mode.RESTART if restart and guest.running else None)
+        mode = Mode.RESTART if restart and guest.running else None
+        facts = movers.move(guest, find_node(state, target), mode, others_follow=True)
         leader = min(vmids.intersection(affinity.unit(guest.vmid)))
         along = leader if leader != guest.vmid else None
         others = tuple(name for name in targets if name != target)

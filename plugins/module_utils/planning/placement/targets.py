@@ -20,6 +20,7 @@ from ...model.guests.placement import Placement
 from ...model.moves.move import Mode, MoveFacts
 from ...model.software.release import Version
 from ...model.state import ClusterState
+from ...model.verdicts.local_networks import LocalNetworks
 from ...model.verdicts.protection import lost_by_move, moves_can_lose_backups
 from .affinity import Affinity, is_running
 from .capacity import Ledger, ResourceNeed, resources_for_move
@@ -79,6 +80,8 @@ class TargetSearch:
     """The guests that leave each node to make room. Guests that are placed there afterwards wait for them."""
     means: dict[int, Means] = field(default_factory=dict)
     """What may be done to each guest that cannot leave as it is."""
+    networks: LocalNetworks = field(init=False)
+    partners: dict[int, set[int]] = field(default_factory=dict, init=False)
 
     def __post_init__(self) -> None:
         to = self.policy.to
@@ -87,6 +90,7 @@ class TargetSearch:
             check_storages(self.state, self.policy.judge.storage_map.values())
         self.ledger = Ledger.of(self.state, self.policy.judge.thresholds, self.policy.judge.accept, SPARE)
         self.movers = MoveBuilder(self.state, self.policy.judge)
+        self.networks = LocalNetworks.of(self.state, self.policy.judge.homes)
         self.backups_depend_on_node = moves_can_lose_backups(self.state)
         self.staying = frozenset(
             node.name for node in self.state.nodes if node.takes_guests and node.name not in self.sources
@@ -176,15 +180,34 @@ class TargetSearch:
         return sorted(units.values(), key=self._urgency, reverse=True)
 
     def _unit(self, vmid: int) -> tuple[Guest, ...]:
-        """Return the guests that get one target: partners by HA rules, and by placement rules if they are here too."""
+        """Return the guests that get one target.
+
+        These are partners by HA rules, and by placement rules or a network of their node if they are here too.
+        """
         vmids: set[int] = set()
-        waiting = [vmid]
+        waiting = {vmid}
         while waiting:
-            new = set(self.affinity.unit(waiting.pop())) - vmids
+            new = {member for other in waiting for member in self.affinity.unit(other)} - vmids
             vmids |= new
-            partners = {partner for member in new for partner in self.placement.partners(member)} - vmids
-            waiting += filter(self._may_leave, partners)
+            partners = set[int]().union(*map(self._partners, new))
+            waiting = set(filter(self._may_leave, partners - vmids))
         return tuple(filter(None, map(self.state.guest, sorted(vmids))))
+
+    def _partners(self, vmid: int) -> set[int]:
+        if vmid not in self.partners:
+            self.partners[vmid] = self.placement.partners(vmid) | self._network_partners(vmid)
+        return self.partners[vmid]
+
+    def _network_partners(self, vmid: int) -> set[int]:
+        """Return the guests that this one needs on its node, except where HA chooses the target."""
+        guest = self.state.guest(vmid)
+        peers = self.networks.needed_peers(guest) if guest is not None else []
+        if guest is None or not peers or self._is_left_to_ha(guest):
+            return set()
+        return {peer.vmid for peer in peers if not self._is_left_to_ha(peer)}
+
+    def _is_left_to_ha(self, guest: Guest) -> bool:
+        return guest.vmid in self.affinity.places and self._how_to_move((guest,)) is How.MAINTENANCE
 
     def _may_leave(self, vmid: int) -> bool:
         """Return whether a guest is on a node that is emptied, and nothing makes it stay there."""
@@ -247,7 +270,10 @@ class TargetSearch:
         means = self.means.get(guest.vmid, Means.NONE)
         mode = Mode.RESTART if means is Means.RESTART and guest.running else None
         steps = means >= Means.STEPS
-        return self.movers.move(guest, node, mode, arriving, leaving, eject=steps, same_pool=steps)
+        follow = guest.node in self.sources
+        return self.movers.move(
+            guest, node, mode, arriving, leaving, eject=steps, same_pool=steps, others_follow=follow
+        )
 
     @property
     def better_later(self) -> bool:
@@ -413,12 +439,14 @@ class TargetSearch:
         }
         backed_up = unit if self.backups_depend_on_node else ()
         replicas = [nodes for nodes in map(self.state.replicas_of, unit) if nodes]
-        if not (counts or backed_up or replicas or self.movers.unhealthy_nodes):
+        with_peers = self._nodes_with_most_peers(unit)
+        if not (counts or backed_up or replicas or with_peers or self.movers.unhealthy_nodes):
             return {}
         worse_copies = [nodes_with_worse_copy(self.state, self.state.jobs_of(guest.vmid)) for guest in unit]
         grades = {}
         for node in self.open_nodes:
             breaches = sum(rule.breach(others, node.name) for rule, others in counts.items()) if counts else 0
+            breaches += sum(node.name not in nodes for nodes in with_peers)
             for guest in backed_up:
                 breaches += len(lost_by_move(self.state, guest, guest.node, node.name))
             unhealthy = self.movers.uses_unhealthy_pool(unit, node)
@@ -429,6 +457,15 @@ class TargetSearch:
                 unhealthy_pool=unhealthy,
             )
         return grades
+
+    def _nodes_with_most_peers(self, unit: tuple[Guest, ...]) -> list[set[str]]:
+        """Return, for each network that ends at the guests' node, where most of its other guests will be."""
+        found = []
+        for link in {link.nic.bridge: link for guest in unit for link in self.networks.links(guest)}.values():
+            counts = Counter(filter(None, (self._destination(peer.vmid) for peer in link.peers)))
+            if counts:
+                found.append({node for node, count in counts.items() if count == max(counts.values())})
+        return found
 
     def _ways_out_of_partners(self, unit: tuple[Guest, ...]) -> set[str]:
         """Return the nodes on which the unit would take the only target of a guest that must stay apart from it."""

@@ -16,6 +16,7 @@ from ...checks.judge import judge_disks, judge_shutdown
 from ...checks.lifelines import CONSENTS
 from ...checks.rebalancing import REBALANCE
 from ...checks.receiving_pool import is_unhealthy, usable_bytes
+from ...checks.snapshot_support import ends_snapshots
 from ...checks.start_again import CANNOT_START
 from ...common.errors import Invalid
 from ...common.propstring import natural_sort_key
@@ -29,6 +30,7 @@ from ...model.storage.disk import Disk, DiskKind, owner_of
 from ...model.storage.storages import DISK_CONTENT, accepted_disk_content, may_be_same_volume
 from ..placement.moves import find_node
 from .content import FoundDisk, FoundVolume, Inventory, VolumeRole, classify_volumes
+from .offline_disks import keys_that_need_shutdown, with_offline_disks
 
 _OF_SHUTDOWN = frozenset({*CONSENTS, CANNOT_START.id, REBALANCE.id})
 """The IDs of the obstacles that no other target removes."""
@@ -41,7 +43,7 @@ class DrainOptions:
     :ivar targets: the target storages, best first; empty to choose from all.
     :ivar only_nodes: the nodes whose guests' disks are moved; None for all.
     :ivar reserve: percent of each target that stays free.
-    :ivar allow_stop: whether containers may be restarted.
+    :ivar allow_stop: whether guests may be shut down for disks that cannot move while they run.
     :ivar accept: ids of findings that do not keep a volume from moving.
     :ivar exclude: guests whose disks stay.
     """
@@ -186,6 +188,15 @@ def _space_to_reserve(moves: Sequence[DiskMove]) -> int:
     return sum(move.needs.lasting for move in moves)
 
 
+def _is_copied_offline(move: DiskMove) -> bool:
+    """Return whether a running VM is shut down to copy the disk."""
+    return move.guest.running and not move.running
+
+
+def _needs_shutdown(move: DiskMove) -> bool:
+    return move.restarts or _is_copied_offline(move)
+
+
 def _why_volume_stays(inventory: Inventory, item: FoundVolume) -> tuple[str, str]:
     """Return why a volume stays that is no disk in use, and how to fix it."""
     name = item.guest.label if item.guest is not None else ""
@@ -265,11 +276,8 @@ class _DiskPlacer:
             return why, "attach it as a mount point, or delete it"
         if guest.type == "lxc" and guest.running and not self.options.allow_stop:
             return f"{guest.label} is a running container", "stop it, or set allow_stop: true"
-        restarts = self.options.allow_stop and any(
-            self._is_alias_of_source(place, guest.node) for place in self._candidates(guest)
-        )
-        if guest.running and not restarts and disk.kind in _IN_USE:
-            return f"{what} is the {_IN_USE[disk.kind]} of a running VM", "shut the VM down"
+        if guest.running and not self.options.allow_stop and disk.kind in _IN_USE:
+            return f"{what} is the {_IN_USE[disk.kind]} of a running VM", "shut the VM down, or set allow_stop: true"
         nodes = self.options.only_nodes
         if nodes is not None and guest.node not in nodes:
             selected = ", ".join(sorted(nodes, key=natural_sort_key))
@@ -314,8 +322,9 @@ class _DiskPlacer:
             if volume.volid.startswith(f"{item.volid}/") and volume.volid not in self._going
         )
 
-    def _candidates(self, guest: Guest) -> list[StoragePlace]:
-        """Return the storages of the guest's node that allow its disks, best first."""
+    def _candidates(self, items: Sequence[FoundDisk]) -> list[StoragePlace]:
+        """Return the storages of a guest's node that allow its disks, best first."""
+        guest = items[0].guest
         wanted = DISK_CONTENT[guest.type]
         fit = [
             place
@@ -336,6 +345,7 @@ class _DiskPlacer:
             key=lambda place: (
                 place.shared != self.inventory.shared,
                 is_unhealthy(place.health),
+                any(ends_snapshots(self._disk_move(item, place)) for item in items),
                 source is not None and place.type != source.type,
                 -self._free_bytes(place, guest.node),
                 place.id,
@@ -354,32 +364,48 @@ class _DiskPlacer:
 
     def _first_fit(self, items: Sequence[FoundDisk]) -> PlannedMove | None:
         """Return the move to the best storage that can take the disks, and reserve the space."""
-        guest = items[0].guest
-        for target in self._candidates(guest):
-            moves = [self._disk_move(item, target) for item in items]
+        moves = self._best_moves(items)
+        if not moves:
+            return None
+        guest, target, need = moves[0].guest, moves[0].target, _space_to_reserve(moves)
+        where = _free_space_key(target, guest.node)
+        self._taken[where] = self._taken.get(where, 0) + need
+        self._going.update(item.volid for item in items)
+        return PlannedMove(
+            guest=guest,
+            disks=tuple(item.disk.key for item in items),
+            volids=tuple(item.volid for item in items),
+            target=target.id,
+            bytes=need,
+            stop=any(map(_needs_shutdown, moves)),
+            new_id=tuple(move.disk for move in moves if move.renamed),
+            findings=tuple(self._judge(moves)),
+        )
+
+    def _best_moves(self, items: Sequence[FoundDisk]) -> list[DiskMove]:
+        """Return the moves to the first storage that takes the disks; a later one if only that spares a shutdown."""
+        with_shutdown: list[DiskMove] = []
+        for target in self._candidates(items):
+            moves = self._moves_to(items, target)
             if self._obstacle(moves):
                 continue
-            need = _space_to_reserve(moves)
-            where = _free_space_key(target, guest.node)
-            self._taken[where] = self._taken.get(where, 0) + need
-            self._going.update(item.volid for item in items)
-            return PlannedMove(
-                guest=guest,
-                disks=tuple(item.disk.key for item in items),
-                volids=tuple(item.volid for item in items),
-                target=target.id,
-                bytes=need,
-                stop=any(move.restarts for move in moves),
-                new_id=tuple(move.disk for move in moves if move.renamed),
-                findings=tuple(self._judge(moves)),
-            )
-        return None
+            if not any(map(_is_copied_offline, moves)):
+                return moves
+            with_shutdown = with_shutdown or moves
+        return with_shutdown
+
+    def _moves_to(self, items: Sequence[FoundDisk], target: StoragePlace) -> list[DiskMove]:
+        """Return the moves of a guest's disks to a storage, with all facts, as ``move_disk`` would make them."""
+        moves = [self.completed(self._disk_move(item, target)) for item in items]
+        if not self.options.allow_stop:
+            return moves
+        return with_offline_disks(moves, keys_that_need_shutdown(moves, self.options.accept))
 
     def _disk_move(self, item: FoundDisk, target: StoragePlace) -> DiskMove:
-        """Return the facts for moving one disk to a target storage."""
+        """Return the facts that the snapshot has for moving one disk to a target storage."""
         guest = item.guest
         process, config = self.state.process(guest.vmid), self.state.config(guest.vmid)
-        move = DiskMove(
+        return DiskMove(
             guest=guest,
             disk=item.disk,
             target=target,
@@ -393,12 +419,11 @@ class _DiskPlacer:
             protected=config is not None and config.protection,
             offsite_jobs=tuple(place.job for place in self.state.offsite_of(guest.vmid)),
         )
-        return self.completed(move)
 
     def _judge(self, moves: Sequence[DiskMove]) -> list[Finding]:
         """Return the findings about the moves of one guest, and about the shutdown that they need."""
         findings = judge_disks(moves)
-        if any(move.restarts for move in moves):
+        if any(map(_needs_shutdown, moves)):
             guest, terms = moves[0].guest, ShutdownTerms(self.options.stop_timeout)
             managed = self.state.managed(guest)
             findings += judge_shutdown(
@@ -424,9 +449,7 @@ class _DiskPlacer:
 
     def _why_no_target(self, item: FoundDisk) -> tuple[str, str]:
         """Return why no storage can take a disk, and how to fix it."""
-        reasons = [
-            f"{place.id}: {self._obstacle([self._disk_move(item, place)])}" for place in self._candidates(item.guest)
-        ]
+        reasons = [f"{place.id}: {self._obstacle(self._moves_to([item], place))}" for place in self._candidates([item])]
         if reasons:
             remedy = "choose other targets"
             if not self.options.targets and any(REPLICATION.id in reason for reason in reasons):
