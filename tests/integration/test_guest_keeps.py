@@ -6,9 +6,11 @@ import re
 
 import pytest
 
+from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import drain_storage
 from tests.chaos.wire import connected, scratch
 from tests.conformance.client import Lab
 from tests.integration.by_token import fails, succeeds, task
+from tests.integration.inprocess import Killed, LabSession, reading
 from tests.integration.upgrade_job import Job
 
 BOTH = {"content": "images,rootdir", "size": "1T"}
@@ -199,6 +201,25 @@ def test_drain_storage_shuts_a_windows_vm_down_once_for_its_tpm_state_and_efi_di
     assert lab.get("/nodes/pve1/qemu/100/status/current")["status"] == "running"
     assert len(lab.get("/nodes/pve1/tasks", {"typefilter": "qmshutdown"})) == 1
     assert not succeeds(lab, "drain_storage", **options, allow_stop=True)["changed"]
+
+
+def test_the_next_drain_storage_starts_a_vm_that_a_killed_one_has_left_off():
+    request = drain_storage.from_options({"storage": "nas", "targets": ["tank"], "allow_stop": True, "accept": []})
+    lab = start({100: {"disk": None, "disks": {"scsi0": "tank:1G", "tpmstate0": "nas:4M"}}})
+
+    def kill_after_the_copy(_number):
+        if lab.get("/nodes/pve1/qemu/100/config")["tpmstate0"].startswith("tank:"):
+            raise Killed
+
+    def drain(session):
+        with reading(session):
+            return drain_storage.run(session, request)
+
+    with pytest.raises(Killed):
+        drain(LabSession(lab, after=kill_after_the_copy))
+    lab.advance(20)
+    assert [row["state"] for row in drain(LabSession(lab))["done"]] == ["started"]
+    assert lab.get("/nodes/pve1/qemu/100/status/current")["status"] == "running"
 
 
 @pytest.mark.parametrize("upwards", [True, False], ids=["to ZFS", "from ZFS"])
