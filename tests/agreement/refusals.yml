@@ -329,6 +329,7 @@ harm:
   passthrough-forced: the guest loses its device
   plan-unproven: the plan breaks one of its own rules
   replica-held: the move overwrites data that only the target has
+  replica-stale-volume: the move runs a disabled job, which deletes the last copy of a replaced disk
   shared-flag: the guest arrives without its disks
   ssh-fails: the guest is shut down for a move that cannot reach its target
   storage-server: running guests lose their disks
