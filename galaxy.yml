@@ -4,12 +4,12 @@
 
 namespace: pve
 name: mobility
-version: 1.4.0
+version: 1.5.0
 readme: README.md
 authors:
   - pve.mobility contributors
 description: >-
-  Empty a node, upgrade a cluster, keep replicas: Ansible for Proxmox VE that waits until it is really done.
+  Live migration, storage migration, ZFS replication and rolling upgrades for Proxmox VE clusters.
 # Only the owner can fill in these addresses. Galaxy requires the first one.
 # repository: https://
 # issues: https://

@@ -36,6 +36,8 @@ from typing import Any
 from ansible import constants
 from ansible.plugins.callback.default import CallbackModule as Default
 
+from ..plugin_utils.terminal.columns import WIDTH, fit
+
 SLOW = 30.0
 """Seconds after which a task is named while it runs."""
 TELLING = {
@@ -131,7 +133,7 @@ class CallbackModule(Default):
     def v2_runner_on_ok(self, result: Any) -> None:
         self._handle_warnings(result.result)
         if self._run_is_verbose(result):
-            self._display.display(self._dump_results(result.result))
+            self._show(result)
         elif result.is_changed() and not self._named and not _is_quiet(result.task):
             host = self.host_label(result).rpartition("-> ")[2]
             where = "" if host == "localhost" or "{{" in str(result.task.delegate_to) else f"{host}  "
@@ -157,7 +159,10 @@ class CallbackModule(Default):
     @_if_brief
     def v2_runner_item_on_ok(self, result: Any) -> None:
         if self._run_is_verbose(result):
-            self._display.display(self._dump_results(result.result))
+            self._show(result)
+
+    def _show(self, result: Any) -> None:
+        self._display.display("\n".join(fit(self._dump_results(result.result), WIDTH)))
 
     @_if_brief
     def _dump_results(self, result: Any, *arguments: Any, **named: Any) -> str:

@@ -323,7 +323,7 @@ class Action(ActionBase):
     def _report(self) -> Report:
         if self._task.no_log:
             return SILENT
-        return self._job_report or Terminal(each=self._task.check_mode, cluster=self._api_hosts)
+        return self._job_report or Terminal(cluster=self._api_hosts)
 
     @cached_property
     def _api_hosts(self) -> str:

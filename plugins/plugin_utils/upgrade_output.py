@@ -70,7 +70,7 @@ class UpgradeTerminal:
         report = of_journal(journal)
         self.report.say("")
         # The failed task has printed why the upgrade has stopped.
-        for text in work_report.lines(report | {"answer": report["figures"], "left": []}, guests=report["good"]):
+        for text in work_report.lines(report | {"answer": report["headline"], "left": []}, guests=report["good"]):
             self.report.say(text)
         for text in report["outstanding"]:
             self.report.say(f"  Not in effect: {text}", "yellow")

@@ -182,7 +182,7 @@ def controller(lab: Lab) -> dict[str, str]:
     return {
         **os.environ,
         # Tables wrap their cells to the width of the terminal.
-        "COLUMNS": "160",
+        "COLUMNS": "2000",
         **lab.environment,
     }
 

@@ -5,13 +5,16 @@
 from __future__ import annotations
 
 import os
+import shlex
 import shutil
 import signal
 import subprocess
 import time
 from pathlib import Path
 
+from pve_lab.handout import write_inventory
 from tests.integration.examples import pieces
+from tests.integration.harness import running_lab
 from tools.area import AREA, CHECKOUT
 from tools.tree import sync
 
@@ -35,10 +38,22 @@ def terminal(folder: Path, name: str, commands: str) -> subprocess.Popen[bytes]:
         )
 
 
+def upgrade_brings_the_guests_back(folder: Path, command: str) -> None:
+    """Run the command with the installed collection. Nobody is there to confirm the plan."""
+    with running_lab(CHECKOUT / "docs/labs/upgrade.yml", speed=40.0) as lab:
+        inventory = write_inventory(lab.info, folder.parent / "site")
+        exports = "".join(f"export {name}={shlex.quote(value)}\n" for name, value in lab.environment.items())
+        script = f". .venv/bin/activate\n{exports}cd {inventory.parent}\n{command.strip()} -e auto=true"
+        assert terminal(folder, "upgrade", script).wait() == 0, (folder.parent / "upgrade").read_text()
+        migrated = [row["path"] for row in lab.writes() if row["path"].endswith("/110/migrate")]
+        assert len(migrated) >= 2
+    assert "120 gpu-farm" in (folder.parent / "upgrade").read_text()
+
+
 def test_the_commands_of_the_readme_work(tmp_path: Path) -> None:
     folder = Path(shutil.copytree(sync(), tmp_path / "mobility"))
     subprocess.run("git init -q && git add -A", shell=True, cwd=folder, check=True)
-    install, make, playbook, lab, commands = (piece.text for piece in pieces(README))
+    install, upgrade, make, playbook, lab, commands = (piece.text for piece in pieces(README))
     demo, test = make.splitlines()
     assert test in (CHECKOUT / ".ci/run").read_text().splitlines()
     (folder / "site.yml").write_text(playbook, encoding="utf-8")
@@ -53,6 +68,7 @@ def test_the_commands_of_the_readme_work(tmp_path: Path) -> None:
         for name in ("install", "commands", "demo"):
             assert running[name].wait() == 0, (tmp_path / "lab").read_text() + (tmp_path / name).read_text()
         assert (folder / "audit-localhost.html").is_file()
+        upgrade_brings_the_guests_back(folder, upgrade)
         assert subprocess.check_output(["git", "ls-files", "-o", "--exclude-standard"], cwd=folder) == b""
     finally:
         for process in running.values():

@@ -4,13 +4,15 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.common import quantity
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal import printer as terminal
-from ansible_collections.pve.mobility.plugins.plugin_utils.terminal import progress
+from ansible_collections.pve.mobility.plugins.plugin_utils.terminal import columns, progress
+from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.guests import guest_lines
 
 TASK = "UPID:pve1:00000BB1:0003C646:6B03ABA2:qmigrate:104:root@pam:"
 MOVE = {"vmid": 104, "name": "billing-db", "source": "pve1", "target": "pve3", "ha": False, "task": TASK}
@@ -58,7 +60,7 @@ def going(**values: Any) -> dict[str, Any]:
         ),
         (
             TOTAL,
-            "  pve1: 12 of 41 guests, 96 of 318 GiB, 3 moving, about 7 min left",
+            "  pve1: 12 of 41 guests, 96 of 318 GiB, 3 migrating, about 7 min left",
         ),
     ],
 )
@@ -130,3 +132,36 @@ def test_many_warnings_of_one_kind_share_a_line(monkeypatch):
     report.findings(rows)
     report.findings(rows[3:4])
     assert said == ["  Warning: 0 has none (and 6 more) (no-backup); add one."]
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "apt-get install proxmox-headers-7.0.2-1-pve && dkms autoinstall -k 7.0.2-1-pve",
+        "ansible-playbook pve.mobility.rolling_upgrade -e homing=end -e nodes=pve1,pve2",
+        "qm set 104 --description 'mail, and more. Yes' --delete unused0; qm start 104",
+    ],
+)
+@pytest.mark.parametrize("sentence", ["  {0} ({1}), {0}.", "  {0}: {1}", "  {0}: {1}. {0}."])
+def test_long_lines_are_wrapped_but_not_their_commands(command, sentence):
+    text = sentence.format("words " * 30 + "end", command)
+    lines = list(columns.fit(text, 60))
+    assert " ".join(lines).split() == text.split()
+    assert [command in line for line in lines if len(line) > 60] == [True]
+    assert max(len(line) for line in lines) < len(command) + 8
+
+
+def test_a_guest_has_one_row_with_all_its_downtime():
+    away = {"guest": 200, "name": "dns", "source": "pve1", "target": "pve2", "mode": "restart", "downtime": 60}
+    away |= {"step": 1, "how": "request", "ha": False, "replica": False, "bytes": GIB}
+    back = away | {"step": 2, "source": "pve2", "target": "pve1"}
+    gpu = {"guest": 120, "name": "gpu", "node": "pve1", "fate": "stop", "downtime": 300, "why": "why " * 40}
+    lines = [text for text, _colour in guest_lines([away, back], [gpu], 80)]
+    rows = [re.split(r"  +", line.strip())[:3] for line in lines if line[2:3].strip()]
+    assert rows == [
+        ["Guest", "Downtime", "Nodes"],
+        ["120 gpu", "about 5 min", "pve1"],
+        ["200 dns", "about 2 min", "pve1 → pve2 → pve1"],
+        ["2 guests", "about 7 min", "2 GiB"],
+    ]
+    assert max(map(len, lines)) <= 80

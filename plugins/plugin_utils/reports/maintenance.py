@@ -18,6 +18,7 @@ from ...module_utils.common.quantity import format_count, format_duration, forma
 from ...module_utils.model.records.record import format_utc
 from ...module_utils.work.report import label_of
 from ..terminal.progress import size
+from ..terminal.summary import summary_lines
 from . import page
 
 _ORDER = ("drain", "upgrade", "reboot", "checks", "home")
@@ -26,7 +27,7 @@ MADE = {"moved", "there", "maintenance"}
 _DRAINS = {
     "drained": ("Drain of {}", "{} is not empty", "{} is empty"),
     "restored": ("Guests started again on {}", "Not all guests run on {} again", "All guests run on {} again"),
-    "returned": ("Guests moved back to {}", "Not all guests are back on {}", "All guests are back on {}"),
+    "returned": ("Guests migrated back to {}", "Not all guests are back on {}", "All guests are back on {}"),
     "abandoned": ("Drain of {} given up", "The drain of {} was not given up", "The drain of {} was given up"),
 }
 """By state of ``drain``: the title, and the answer after a failure and after a success."""
@@ -195,6 +196,7 @@ def of_nodes(
         "shut_down": list(dict.fromkeys(label_of(item) for row in rows for item in row["stopped"])),
         "restarted": list(dict.fromkeys(label_of(move) for move in moved if move.get("mode") == "restart")),
         "outages": [{"guest": label, "seconds": round(seconds)} for label, seconds in _outages(rows, moved).items()],
+        "downtime": _downtimes(rows, moved, restarts),
         "boot_not_seen": list(dict.fromkeys(label_of(item) for item in restarts if item.get("boot_s") is None)),
         "throttled": [{"guest": label, "seconds": seconds} for label, seconds in _throttled(moved).most_common()],
         "totals": {
@@ -225,6 +227,14 @@ def _outages(nodes: Iterable[Mapping[str, Any]], moved: Iterable[Mapping[str, An
     for guest in (guest for node in nodes for guest in node["stopped"] if guest.get("outage_s")):
         found[label_of(guest)] += guest["outage_s"]
     return found
+
+
+def _downtimes(nodes: Iterable[Facts], moved: Iterable[Facts], restarts: Iterable[Facts]) -> list[dict[str, Any]]:
+    """Return the seconds from shutdown to boot of each guest that was down, the longest first."""
+    found = _outages(nodes, moved)
+    for item in restarts:
+        found[label_of(item)] += item.get("boot_s") or 0
+    return [{"guest": label, "seconds": round(seconds)} for label, seconds in found.most_common()]
 
 
 def _throttled(moved: Iterable[Mapping[str, Any]]) -> Counter[str]:
@@ -300,27 +310,39 @@ def _guests(moves: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:
 
 def figures(report: Mapping[str, Any]) -> str:
     """Return what was done, and which guests were down for it."""
+    totals, text = report["totals"], headline(report)
+    for key, words in (("shut_down", "Shut down"), ("restarted", "Restart migration")):
+        text += f" {words}: {format_short_list(report[key], 8)}." if report[key] else ""
+    if throttled := _throttled_sentence(report):
+        text += f" {throttled}"
+    if totals.get("outage_s"):
+        text += f" Downtime: {format_duration(totals['downtime_s'])} in total"
+        if unseen := report["boot_not_seen"]:
+            text += f", and the boot of {format_short_list(unseen, 8)}, which could not be seen"
+        text += "."
+    return text
+
+
+def headline(report: Mapping[str, Any]) -> str:
+    """Return what was done, such as ``3 of 3 nodes done in 20 min: 9 migrations, 12 GiB, 3 reboots.``"""
     totals = report["totals"]
     done = f"{totals['done']} of {format_count(totals['nodes'], 'node')} done"
     if report["nodes"] and not totals["nodes"]:
-        done = "Only guests moved"
-    moves = f"{format_count(totals['moves'], 'move')}, {size(totals['bytes'])}"
+        done = "Only guests migrated"
+    moves = f"{format_count(totals['moves'], 'migration')}, {size(totals['bytes'])}"
     text = f"{done} in {format_duration(totals['seconds'])}: {moves}" if totals["seconds"] else done
     if totals["rebooted"]:
         text += f", {format_count(totals['rebooted'], 'reboot')}"
     if totals["downtime_ms"]:
         text += f", longest pause of a running VM {totals['downtime_ms']} ms"
     if rest := [row for row in report["nodes"] if row["state"] != "done" and row["title"] != row["name"]]:
-        text += ", but not all guests were moved" + ("" if any("renewing " in row["name"] for row in rest) else " back")
-    for key, words in (("shut_down", "Shut down"), ("restarted", "Restarted to move")):
-        text += f". {words}: {format_short_list(report[key], 8)}" if report[key] else ""
-    if throttled := [f"{row['guest']} for about {format_duration(row['seconds'])}" for row in report["throttled"]]:
-        text += f". Throttled: {format_short_list(throttled, 8)}"
-    if totals.get("outage_s"):
-        text += f". Without service: {format_duration(totals['downtime_s'])} in all"
-        if unseen := report["boot_not_seen"]:
-            text += f", and the boot of {format_short_list(unseen, 8)}, which could not be seen"
+        text += ", but not all guests migrated" + ("" if any("renewing " in row["name"] for row in rest) else " back")
     return f"{text}."
+
+
+def _throttled_sentence(report: Mapping[str, Any]) -> str:
+    throttled = [f"{row['guest']} for about {format_duration(row['seconds'])}" for row in report["throttled"]]
+    return f"Throttled: {format_short_list(throttled, 8)}." if throttled else ""
 
 
 def answer(report: Mapping[str, Any]) -> str:
@@ -330,13 +352,10 @@ def answer(report: Mapping[str, Any]) -> str:
 
 
 def lines(report: Mapping[str, Any], *, guests: bool = True) -> list[str]:
-    """For the terminal: the answer, a line for each node, and the ``guests`` that failed, stayed or were shut down."""
-    found = [f"{report['title']}: {report['answer']}"]
-    nodes = [row for row in report["nodes"] if row["is_node"]]
-    width = max((len(row["title"]) for row in nodes), default=0)
-    found += [f"  {row['title']:{width}}  {outcome(row)}" for row in nodes]
-    found += [f"Other step: {row['title']}  {outcome(row)}" for row in report["nodes"] if not row["is_node"]]
-    found += [f"  {item['node']:{width}}  skipped: {item['why']}" for item in report["left"]]
+    """For the terminal: the totals, the nodes, the downtime, and the ``guests`` that failed or stayed."""
+    found = [f"{report['title']}: {report['answer']}", *summary_lines(report)]
+    found += [f"  {item['node']} is skipped: {item['why']}" for item in report["left"]]
+    found += [f"  {text}" for text in [_throttled_sentence(report)] if text]
     for row in report["nodes"]:
         if row["kept_files"]:
             found.append(
@@ -348,18 +367,6 @@ def lines(report: Mapping[str, Any], *, guests: bool = True) -> list[str]:
     for title, rows in _rest(report) if guests else ():
         found += [f"  {title}: {label_of(row)} on {row['node']}: {row['why']}" for row in rows[:20]]
     return found
-
-
-def outcome(row: Mapping[str, Any]) -> str:
-    """``done  9.1.4 → 9.2.11  rebooted  2 moves  drain 2 min``."""
-    version = row["before"] if row["after"] in ("", row["before"]) else f"{row['before']} → {row['after']}"
-    moved = sum(move["state"] == "moved" for move in row["moves"])
-    parts = [row["state"], version, "rebooted" if row["rebooted"] else ""]
-    parts += [
-        format_count(number, word) for number, word in ((len(row["packages"]), "package"), (moved, "move")) if number
-    ]
-    parts += [f"{name} {format_duration(seconds)}" for name, seconds in row["times"].items()]
-    return "  ".join(part for part in parts if part)
 
 
 def _rest(report: Mapping[str, Any]) -> list[tuple[str, list[dict[str, Any]]]]:
@@ -378,7 +385,7 @@ def _rest(report: Mapping[str, Any]) -> list[tuple[str, list[dict[str, Any]]]]:
         for item in row["stopped"]
     ]
     missed = [
-        {**item, "node": item.get("source", row["name"]), "why": f"the move to {item['target']} failed: {item['why']}"}
+        {**item, "node": item.get("source", row["name"]), "why": f"the migration to {item['target']} failed: {item['why']}"}
         for row in report["nodes"]
         for item in row["misses"]
         if item["vmid"] not in {other["vmid"] for other in failed}

@@ -88,7 +88,7 @@ def _software(plan: Mapping[str, Any]) -> dict[str, Any] | None:
 def _note(move: Mapping[str, Any]) -> str:
     parts = ["only the difference to its replica"] if move["replica"] else []
     if is_noteworthy(move):
-        parts.insert(0, way_of(move))
+        parts.insert(0, way_of(move, *([off_for(move)] if move.get("outage") else [])))
     how = _HOW[move["how"]]
     if how or move["ha"]:
         parts.append(how or "through the HA manager")

@@ -11,7 +11,7 @@ from typing import Any
 from ...module_utils.common.quantity import format_count
 from ...module_utils.model.software.version import version_sort_key
 from ..terminal.plan import versions
-from .maintenance import figures, left_by, of_nodes
+from .maintenance import figures, headline, left_by, of_nodes
 
 _HOMING = "ansible-playbook pve.mobility.rolling_upgrade -e homing=end"
 
@@ -21,9 +21,9 @@ def _balance(journal: Mapping[str, Any]) -> list[str]:
     load = ", ".join(f"{name} {percent} %" for name, percent in journal.get("load", {}).items())
     found = [f"Memory in use: {load}."] if load else []
     if (away := journal.get("away")) and journal["plan"]["homing"] == "never" and not journal["stopped"]:
-        when = "To move guests back at the end"
+        when = "To migrate guests back at the end"
         if journal["finished"]:
-            when = "To move guests back within 7 days, after upgrading any node that has updates by then"
+            when = "To migrate guests back within 7 days, after upgrading any node that has updates by then"
         found.append(f"{format_count(away, 'guest')} changed nodes. {when}: {_HOMING}")
     return found
 
@@ -34,7 +34,7 @@ def _failed(journal: Mapping[str, Any]) -> str:
 
 
 def of_journal(journal: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the report. ``figures`` is its ``answer`` without the reason why this run ended early."""
+    """Return the report. ``headline`` is the first sentence of its ``answer``."""
     plan = journal["plan"]
     rows = [row for row in journal["nodes"].values() if "state" in row]
     rows.sort(key=lambda row: row.get("round", 0 if row["state"] == "done" else inf))
@@ -45,10 +45,8 @@ def of_journal(journal: Mapping[str, Any]) -> dict[str, Any]:
     title += versions(before, target)
     report = of_nodes(title, rows, left_by(plan), journal.get("isos", ()))
     outstanding = list(journal.get("outstanding", ()))
-    headline = figures(report)
-    if journal["stopped"]:
-        headline = f"{_failed(journal)} {headline}"
-    sentences = [headline, *(["Not in effect:", *outstanding] if outstanding else []), *journal.get("owed", ())]
+    failed = f"{_failed(journal)} " if journal["stopped"] else ""
+    sentences = [failed + figures(report), *(["Not in effect:", *outstanding] if outstanding else []), *journal.get("owed", ())]
     sentences += [*journal.get("differences", ()), *journal.get("removed", ())]
     thin_space = journal.get("thin_space", {})
     if thin_space.get("text"):
@@ -60,7 +58,7 @@ def of_journal(journal: Mapping[str, Any]) -> dict[str, Any]:
         "balance": _balance(journal),
         "canary": list(journal.get("canary", ())),
         "target_version": target,
-        "figures": headline,
+        "headline": failed + headline(report),
         "answer": " ".join([*sentences, journal["stopped"] or journal["paused"]]).rstrip(),
         "finished": journal["finished"],
         "good": not journal["stopped"],

@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 import textwrap
 from collections.abc import Iterator, Sequence
@@ -13,6 +14,40 @@ _WITHOUT_TERMINAL = 140
 _NARROWEST = 60
 WIDTH = max(_NARROWEST, shutil.get_terminal_size((_WITHOUT_TERMINAL, 40)).columns)
 """The columns of the terminal. Ansible's main process loads this file; its workers have no terminal to ask."""
+
+
+_PROGRAM = (
+    r"ansible-playbook|qm|pct|ha-manager|pve(?:sm|sr|sh|cm|um|node|ceph|-zsync|-network-interface-pinning)|zfs|zpool"
+    r"|proxmox-boot-tool|ceph|rbd|lvremove|lvextend|dmsetup|systemctl|journalctl|dkms|dpkg|apt(?:-get|-mark|-cache)?"
+)
+_QUOTED = "'[^']*'|\"[^\"]*\""
+_WORD = re.compile(rf"( *)(\(?(?:{_PROGRAM}) (?:{_QUOTED}|\([^)]*\)|[^).,]|[.,](?=\S))*\S*|\S+)")
+"""Matches blanks, and then a word or a whole command. That ends with its bracket, its clause or its sentence."""
+
+
+def fit(text: str, width: int) -> Iterator[str]:
+    """Yield the lines of a text, with a hanging indent. A command is never broken, so that it can be pasted."""
+    for paragraph in text.split("\n"):
+        if len(paragraph) <= width:
+            yield paragraph
+            continue
+        indent = " " * (len(paragraph) - len(paragraph.lstrip()) + 2)
+        line = ""
+        for blanks, word in _WORD.findall(paragraph):
+            if line and len(line) + len(blanks) + len(word) > width:
+                yield line
+                line = indent + word
+            else:
+                line += blanks + word
+        yield line
+
+
+def table(rows: Sequence[Sequence[str]], width: int) -> Iterator[list[str]]:
+    """Yield the lines of each row, in aligned columns. Columns that only have a heading are left out."""
+    columns = [column for column in zip(*rows, strict=True) if any(column[1:])]
+    widths = fitted([max(map(len, column)) for column in columns], width - 1)
+    for cells in zip(*columns, strict=True):
+        yield [f" {line}" for line in table_row(cells, widths)]
 
 
 def wrapped(text: str, width: int, first: str = "", others: str = "") -> list[str]:

@@ -13,8 +13,9 @@ from ...module_utils.common.grouped import group_by_key
 from ...module_utils.common.propstring import natural_sort_key
 from ...module_utils.common.quantity import format_count, format_short_list
 from . import node_failures
-from .columns import table_row, wrapped
-from .plan import about, move_lines
+from .columns import fit, table_row, wrapped
+from .guests import guest_lines
+from .plan import about
 from .progress import size
 
 ROWS = {"block": 10, "warn": 3, "info": 3}
@@ -33,8 +34,7 @@ _COLOUR = {"block": "red", "warn": "yellow", "info": None}
 def lines(result: Mapping[str, Any], width: int) -> Iterator[tuple[str, str | None]]:
     """Lines and their colours (None: the terminal's own), from a result of ``preflight``."""
     for text, colour in _above_findings(result, width):
-        indent = " " * (len(text) - len(text.lstrip()) + 2)
-        for part in [text] if len(text) <= width else wrapped(text, width, others=indent):
+        for part in fit(text, width):
             yield part, colour
     shown = list(_condensed(result["findings"], result["names"]))
     if not shown:
@@ -55,9 +55,10 @@ def lines(result: Mapping[str, Any], width: int) -> Iterator[tuple[str, str | No
 
 def _above_findings(result: Mapping[str, Any], width: int) -> Iterator[tuple[str, str | None]]:
     yield _head(result, width), None
-    yield from move_lines(result["plan"]["moves"] if "plan" in result else ())
+    yield from guest_lines(result["plan"]["moves"] if "plan" in result else (), (), width)
     if result["repair"]:
-        yield from (("", None), ("These moves would repair the placement:", None), *move_lines(result["repair"]))
+        yield from (("", None), ("These migrations would repair the placement:", None))
+        yield from guest_lines(result["repair"], (), width)
     yield from node_failures.lines(result["node_failures"], width)
     for sentence in result.get("not_checked", ()):
         yield sentence, None

@@ -4,7 +4,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
@@ -12,7 +11,7 @@ from ...module_utils.checks.finding import Severity
 from ...module_utils.checks.judge import move_kinds
 from ...module_utils.checks.restarts import PENDING
 from ...module_utils.common.grouped import group_by_key
-from ...module_utils.common.propstring import natural_item_key, natural_sort_key
+from ...module_utils.common.propstring import natural_sort_key
 from ...module_utils.common.quantity import (
     format_count,
     format_duration,
@@ -23,13 +22,16 @@ from ...module_utils.common.quantity import (
 from ...module_utils.planning.placement.plan import cannot_leave
 from ...module_utils.planning.upgrade.onboot import ONBOOT
 from ...module_utils.planning.upgrade.renewal import OLD_QEMU
+from .columns import WIDTH, table
+from .guests import guest_lines
 from .outlook import outlook_lines
 from .progress import size
 from .software import software_lines
-from .ways import guest_label, ha_limit_line, is_noteworthy, off_for, pending_lines, price_of, steps_of, way_of
+from .ways import guest_label, ha_limit_line, is_noteworthy, pending_lines, price_of
 
+_STEP_HEADS = ("Step", "Migrations", "To", "Time", "Peak memory", "")
 ROWS = 30
-"""Moves, guests that stay and problems that are listed; the rest is counted, and is in the result and the report."""
+"""Guests that stay and problems that are listed; the rest is counted, and is in the result and the report."""
 
 
 def title(plan: Mapping[str, Any]) -> str:
@@ -46,9 +48,9 @@ def versions(before: Sequence[str], after: str | None) -> str:
 
 
 def figures(plan: Mapping[str, Any]) -> str:
-    """``212 moves, 318 GiB (without replicas 11.4 TiB), about 1 h 50 min``."""
+    """``212 migrations, 318 GiB (without replicas 11.4 TiB), about 1 h 50 min``."""
     time = about(plan["seconds"], plan)
-    return f"{format_count(len(plan['moves']), 'move')}, {_sent(plan, plan['bytes'])}, {time}"
+    return f"{format_count(len(plan['moves']), 'migration')}, {_sent(plan, plan['bytes'])}, {time}"
 
 
 def about(seconds: float, estimate: Mapping[str, Any]) -> str:
@@ -58,10 +60,10 @@ def about(seconds: float, estimate: Mapping[str, Any]) -> str:
 
 
 def interruptions(plan: Mapping[str, Any]) -> str:
-    """``To be shut down: 130 gpu. To be restarted to move: 200 dns.`` Empty if all guests stay as they are."""
+    """``To be shut down: 130 gpu. Restart migration: 200 dns.`` Empty if all guests stay as they are."""
     kinds = {
         "To be shut down": [stay for stay in plan["stays"] if stay["fate"] == "stop"],
-        "To be restarted to move": [move for move in plan["moves"] if move["mode"] == "restart"],
+        "Restart migration": [move for move in plan["moves"] if move["mode"] == "restart"],
         "To be started by onboot": [stay for stay in plan["stays"] if ONBOOT in stay["findings"] and stay["remedy"]],
     }
     return " ".join(
@@ -75,7 +77,7 @@ def shared_nodes(moves: Iterable[Mapping[str, Any]]) -> list[str]:
     """Return a sentence for each move that puts guests on one node which an HA rule keeps apart."""
     return [
         f"{guest_label(move)} will share {move['target']} with {format_short_list(move['beside'])} while"
-        f" {move['source']} is empty. Meanwhile, the HA"
+        f" {move['source']} is drained. Meanwhile, the HA"
         f" {singular_or_plural(move['relaxes'], 'rule', 'rules')}"
         f" {format_short_list(move['relaxes'])} {singular_or_plural(move['relaxes'], 'is', 'are')} disabled."
         for move in moves
@@ -94,17 +96,9 @@ def upgrade_lines(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
         yield f"{title(plan)}: {figures(plan)}", None
     else:
         yield "No node will be upgraded" + (f": {figures(plan)}" if plan["moves"] else ""), None
-    if text := interruptions(plan):
-        yield text, None
     yield from software_lines(plan.get("software"))
     yield "", None
-    rows = steps(plan)
-    width = max((len(_subject(row)) for row in rows), default=0)
-    room = max((len(row["targets"]) for row in rows), default=0)
-    for row in rows:
-        if row["heading"]:
-            yield row["heading"], None
-        yield _line(row, width, room)
+    yield from _step_lines(plan)
     yield from ((f"  {text}", None) for text in reasons(plan))
     holding = [stay for stay in plan["stays"] if stay["fate"] == "holds"]
     held = {stay["node"] for stay in holding}
@@ -113,7 +107,9 @@ def upgrade_lines(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
         if left["node"] not in held:
             yield f"  {left['node']} is skipped: {left['why']}", None
     yield from ((f"  {text}", "yellow") for text in shared_nodes(plan["moves"])[:ROWS])
-    yield from _ways(plan)
+    # Of a guest that is worth a row, all migrations count.
+    noteworthy = {move["guest"] for move in plan["moves"] if is_noteworthy(move)}
+    yield from guest_lines([move for move in plan["moves"] if move["guest"] in noteworthy], plan["stays"], WIDTH)
     yield from _stays(plan)
     yield from _shutdown_lines([*plan["moves"], *plan["stays"]])
     if price := price_of(plan["moves"], plan["stays"]):
@@ -134,13 +130,13 @@ def reasons(plan: Mapping[str, Any]) -> list[str]:
     for (kind, what), nodes in group_by_key(
         ((step["kind"], format_short_list(step["restart_for"])), step["node"]) for step in steps
     ).items():
-        verb = singular_or_plural(nodes, "restarts", "restart") if kind == "upgrade" else "will wait for a restart"
+        verb = singular_or_plural(nodes, "reboots", "reboot") if kind == "upgrade" else "will need a reboot"
         found.append(f"{format_short_list(sorted(nodes, key=natural_sort_key))} {verb} for {what}")
     return found
 
 
 def _warnings(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
-    """Return a line for each kind of warning about the moves and shutdowns. Pending changes have their own lines."""
+    """Return a line for each kind of warning about the migrations and shutdowns. Pending changes have their own lines."""
     known = move_kinds()
     rows = [*plan["moves"], *plan["stays"]]
     texts = {name: text for row in reversed(rows) for name, text in row.get("warning_texts", {}).items()}
@@ -216,56 +212,51 @@ def _subject(step: Mapping[str, Any]) -> str:
 
 def _what(step: Mapping[str, Any], refused: bool) -> str:
     if step["skipped"]:
-        return "cannot be emptied" if refused else "skipped"
+        return "cannot be drained" if refused else "skipped"
     if step.get("renews"):
-        return f"VMs of {step['renews']} move, so that they run the new QEMU"
+        return f"VMs of {step['renews']} migrate, so that they run the new QEMU"
     reason = f" for {format_short_list(step['restart_for'])}" if step.get("restart_for") else ""
     return {
-        "drain": "emptied",
-        "upgrade": f"emptied, upgraded, restarted{reason}",
+        "drain": "drained",
+        "upgrade": f"drained, upgraded, rebooted{reason}",
         "install": "upgraded in place",
-        "home": "guests move back",
+        "home": "guests migrate back",
     }[step["kind"]]
 
 
-def _line(row: Mapping[str, Any], width: int, room: int) -> tuple[str, str | None]:
-    """:param row: see :func:`steps`. :param width: of the names of nodes. :param room: for the targets."""
-    number = f"{row['number']:2}. {_subject(row):{width}}"
+def _step_lines(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
+    rows = steps(plan)
+    if not rows:
+        return
+    head, *others = table([_STEP_HEADS, *map(_step_cells, rows)], WIDTH)
+    yield from ((line, None) for line in head)
+    for row, lines in zip(rows, others, strict=True):
+        if row["heading"]:
+            yield row["heading"], None
+        yield from ((line, "yellow" if row["skipped"] else None) for line in lines)
+
+
+def _step_cells(row: Mapping[str, Any]) -> tuple[str, ...]:
+    """:param row: see :func:`steps`."""
+    note = ""
     if row["skipped"]:
-        return f"{number}  {row['what']}", "yellow"
-    if row["kind"] == "install":
-        return f"{number}  upgraded in place, nothing restarts", None
-    if not row["count"]:
-        return f"{number}  no {'VM can move' if row.get('renews') else 'guests to move'}", None
-    moves = f"{format_count(row['count'], 'move'):7} → {row['targets']:{room}}  {format_duration(row['seconds']):8}"
-    most = f"peak memory {row['peak']}" if row["peak"] else ""
-    if row.get("renews"):
-        most = "its VMs would keep an older QEMU"
-    return f"{number}  {moves}  {most}".rstrip(), None
-
-
-def _ways(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
-    """Yield a line for each move that changes or restarts its guest, those of VMs first."""
-    moves = sorted(filter(is_noteworthy, plan["moves"]), key=lambda move: move["type"] != "qemu")
-    if plan.get("pinned") != "auto":
-        moves = [move for move in moves if steps_of(move)]
-    for move in moves[:ROWS]:
-        yield f"  {guest_label(move)}  {move['source']} → {move['target']}  {way_of(move)}", None
-    if len(moves) > ROWS:
-        yield f"  … and {len(moves) - ROWS} more such moves", None
+        note = row["what"]
+    elif row["kind"] == "install":
+        note = "upgraded in place, without a reboot"
+    elif row["renews"]:
+        note = "its VMs would keep an older QEMU" if row["count"] else "no VM can migrate"
+    migrates = (str(row["count"]), row["targets"], format_duration(row["seconds"]), row["peak"])
+    return (f"{row['number']}. {_subject(row)}", *(migrates if row["count"] else ("0", "", "", "")), note)
 
 
 def _stays(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
-    told = [stay for stay in plan["stays"] if stay["fate"] != "stays"]
-    for stay in told[:ROWS]:
-        word = "will be shut down during the upgrade" if stay["fate"] == "stop" else f"blocks {stay['node']}"
-        if plan.get("pinned") != "stop" and stay.get("outage"):
-            word = f"stays on {stay['node']}, {off_for(stay)}"
+    holding = [stay for stay in plan["stays"] if stay["fate"] == "holds"]
+    for stay in holding[:ROWS]:
         colour = "yellow" if len(untold(plan, [stay])) == len(plan["problems"]) else "red"
-        remedy = f"; {stay['remedy']}" if stay["remedy"] and stay["fate"] == "holds" else ""
-        yield f"  {stay['guest']} {stay['name']}  {word}: {stay['why']}{remedy}", colour
-    if len(told) > ROWS:
-        yield f"  … and {len(told) - ROWS} more guests that cannot move", "yellow"
+        remedy = f"; {stay['remedy']}" if stay["remedy"] else ""
+        yield f"  {guest_label(stay)}  blocks {stay['node']}: {stay['why']}{remedy}", colour
+    if len(holding) > ROWS:
+        yield f"  … and {len(holding) - ROWS} more guests that cannot migrate", "yellow"
     onboot = [stay for stay in plan["stays"] if ONBOOT in stay["findings"]][:ROWS]
     for stay in onboot:
         yield f"  {guest_label(stay)}  {'; '.join(filter(None, (stay['why'], stay['remedy'])))}", "yellow"
@@ -281,13 +272,11 @@ def _stays(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
     quiet = sum(stay["fate"] == "stays" for stay in plan["stays"]) - len(onboot) - len(old)
     if quiet:
         stays = "stays" if quiet == 1 else "stay"
-        yield f"  {format_count(quiet, 'guest')} {stays} (not running, or no need to move)", None
+        yield f"  {format_count(quiet, 'guest')} {stays} (not running, or no need to migrate)", None
 
 
-def drain_lines(
-    plan: Mapping[str, Any], number: int | None = None, *, each: bool = True
-) -> Iterator[tuple[str, str | None]]:
-    """Lines and their colours (None: the terminal's own) for a step of a plan. ``each`` lists its moves."""
+def drain_lines(plan: Mapping[str, Any], number: int | None = None) -> Iterator[tuple[str, str | None]]:
+    """Lines and their colours (None: the terminal's own) for a step of a plan."""
     steps = plan.get("steps") or ()
     step = next((item for item in steps if number in (None, item["number"])), None)
     if step is None:
@@ -295,7 +284,7 @@ def drain_lines(
     wanted = set(step["moves"])
     moves = [move for move in plan["moves"] if move["id"] in wanted]
     stays = [stay for stay in plan["stays"] if stay["step"] == step["number"]]
-    head = f"Draining {step['node']}" if step["node"] else "Moving guests back"
+    head = f"Draining {step['node']}" if step["node"] else "Migrating guests back"
     if len(steps) > 1:
         yield "", None
         head += f" ({step['number']} of {len(steps)})"
@@ -303,55 +292,27 @@ def drain_lines(
         sent = size(step["bytes"]) if len(steps) > 1 else _sent(plan, step["bytes"])
         head += f": {format_count(len(moves), 'guest')} → {_targets(moves)}, {sent}, {about(step['seconds'], plan)}"
     else:
-        head += ": no guests to move"
+        head += ": no guests to migrate"
     yield head, None
-    yield from move_lines(moves if each else ())
+    yield from guest_lines(moves, stays, WIDTH)
     yield from ((f"  {text}", "yellow") for text in shared_nodes(moves)[:ROWS])
-    for alike in group_by_key(((stay["fate"], stay["why"], stay["remedy"]), stay) for stay in stays).values():
-        stay = alike[0]
-        colour = {"holds": "red", "stop": "yellow"}.get(stay["fate"])
-        word = {
-            "holds": "cannot leave",
-            "stop": "will be shut down",
-            "stays": singular_or_plural(alike, "stays", "stay"),
-        }[stay["fate"]]
-        remedy = f"; {stay['remedy']}" if stay["remedy"] and stay["fate"] == "holds" else ""
-        yield f"  {format_short_list(list(map(guest_label, alike)), ROWS)}  {word}: {stay['why']}{remedy}", colour
+    running_on = (stay for stay in stays if stay["fate"] != "stop")
+    for alike in group_by_key(((stay["fate"], stay["why"], stay["remedy"]), stay) for stay in running_on).values():
+        stay, labels = alike[0], format_short_list(list(map(guest_label, alike)), ROWS)
+        if stay["fate"] == "holds":
+            yield f"  {labels}  cannot leave: {'; '.join(filter(None, (stay['why'], stay['remedy'])))}", "red"
+        else:
+            yield f"  {labels}  {singular_or_plural(alike, 'stays', 'stay')}: {stay['why']}", None
     yield from _shutdown_lines([*moves, *stays])
-    if each and not plan.get("problems") and (price := price_of(moves, stays)):
+    if not plan.get("problems") and (price := price_of(moves, stays)):
         yield price, None
-    if each and plan["kind"] == "drain":
+    if plan["kind"] == "drain":
         yield from outlook_lines(plan)
     for problem in untold(plan, stays):
         yield f"  {problem}", "red"
-
-
-def move_lines(moves: Sequence[Mapping[str, Any]]) -> Iterator[tuple[str, str | None]]:
-    """Return the lines for the moves alone."""
-    if moves:
-        yield "", None
-    for move in moves[:ROWS]:
-        yield f"  {guest_label(move)}  {move['source']} → {move['target']}  {_how(move)}", None
-    if len(moves) > ROWS:
-        targets = Counter(move["target"] for move in moves)
-        more = ", ".join(f"{number} to {name}" for name, number in sorted(targets.items(), key=natural_item_key))
-        yield f"  … and {len(moves) - ROWS} more; in total {more}", None
 
 
 def untold(plan: Mapping[str, Any], stays: Iterable[Mapping[str, Any]]) -> list[str]:
     """Problems of a plan that are not about one of these guests, of which it is told already."""
     told = tuple(cannot_leave(guest_label(stay), stay["node"]) for stay in stays)
     return [problem for problem in plan.get("problems") or () if not problem.startswith(told)]
-
-
-def _how(move: Mapping[str, Any]) -> str:
-    parts = [way_of(move)]
-    if move["how"] == "maintenance":
-        parts.append("through maintenance mode")
-    elif move["how"] == "along":
-        parts.append(f"along with {move['along']}")
-    elif move["ha"]:
-        parts.append("through HA")
-    parts.append("to its replica" if move["replica"] else "")
-    parts.append(size(move["bytes"]) if move["bytes"] else "")
-    return "  ".join(part for part in parts if part)

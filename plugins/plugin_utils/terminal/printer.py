@@ -26,6 +26,7 @@ from ...module_utils.common.ignoring import log_ignored
 from ...module_utils.common.quantity import and_more, format_short_list, singular_or_plural
 from ...module_utils.work.report import Report, Row, format_warning, label_of
 from ..run_marks import is_first_time
+from .columns import WIDTH, fit
 from .plan import drain_lines
 from .progress import line
 
@@ -44,17 +45,16 @@ if isinstance(sys.stdout, io.TextIOWrapper):
 
 
 class Terminal(Report):
-    """:ivar each: whether a plan lists each move. :ivar moving: the rows that were running when they were shown last.
+    """:ivar moving: the rows that were running when they were shown last.
 
     :ivar speaking: a line is being handed to Ansible. :ivar afterwards: to be called when that is done.
     """
 
-    def __init__(self, each: bool = False, cluster: str | None = None) -> None:
+    def __init__(self, cluster: str | None = None) -> None:
         """Create the report of one task.
 
         :param cluster: with it, a warning that another task of the run has printed for it is not repeated.
         """
-        self.each = each
         self._cluster = cluster
         self.moving: list[Row] = []
         self.off: Mapping[str, tuple[int, ...]] = {}
@@ -67,7 +67,7 @@ class Terminal(Report):
 
     def say(self, text: str, colour: str | None = None) -> None:
         self.speaking = True
-        Display().display(text, color=colour)
+        Display().display("\n".join(fit(text, WIDTH)), color=colour)
         self.speaking = False
         if self.afterwards is not None:
             self.afterwards()
@@ -77,7 +77,7 @@ class Terminal(Report):
 
     def plan(self, plan: Mapping[str, Any], step: int | None = None) -> None:
         self._told_ha_limit = True
-        for text, colour in drain_lines(plan, step, each=self.each):
+        for text, colour in drain_lines(plan, step):
             self.say(text, colour)
 
     def findings(self, findings: Iterable[Mapping[str, Any]]) -> None:

@@ -19,7 +19,7 @@ def line(row: Mapping[str, Any]) -> str:
     if state == "total":
         return _total(row)
     if state == "waiting":
-        return f"  waiting for {format_count(len(row['held_by']), 'move')} that began before this run"
+        return f"  waiting for {format_count(len(row['held_by']), 'migration')} that began before this run"
     label = label_of(row)
     if state == "there":
         return f"  {label}  had already left"
@@ -43,18 +43,18 @@ def line(row: Mapping[str, Any]) -> str:
 
 
 def _total(row: Mapping[str, Any]) -> str:
-    """``pve1: 12 of 41 guests, 96 of 318 GiB, 3 moving, about 7 min left``."""
+    """``pve1: 12 of 41 guests, 96 of 318 GiB, 3 migrating, about 7 min left``."""
     parts = [f"{row['done']} of {format_count(row['guests'], 'guest')}"] if row["guests"] else []
     if row["bytes"]:
         parts.append(amount(row["sent"], row["bytes"]))
     parts += [
-        f"{row[key]} {word}" for key, word in (("moving",) * 2, ("syncing", "replicating"), ("failed",) * 2) if row[key]
+        f"{row[key]} {word}" for key, word in (("moving", "migrating"), ("syncing", "replicating"), ("failed",) * 2) if row[key]
     ]
     if row["held_by"]:
-        parts.append(f"waiting for {format_count(len(row['held_by']), 'move')} that began before this run")
+        parts.append(f"waiting for {format_count(len(row['held_by']), 'migration')} that began before this run")
     if row["eta_s"]:
         parts.append(f"about {format_duration(row['eta_s'])} left")
-    return f"  {row['name'] or 'moving guests back'}: {', '.join(parts)}"
+    return f"  {row['name'] or 'migrating guests back'}: {', '.join(parts)}"
 
 
 def _progress(values: Mapping[str, Any]) -> str:

@@ -14,22 +14,20 @@ Row = Mapping[str, Any]
 
 
 def steps_of(move: Row) -> list[str]:
-    """Return what a move changes about its guest, such as ``without its disc virtio-win.iso``."""
+    """Return what a migration changes about its guest, such as ``ejects the ISO virtio-win.iso``."""
     found = []
-    if discs := [volid.rpartition("/")[2] for volid in move.get("discs", {}).values()]:
-        found.append(f"without its {singular_or_plural(discs, 'disc', 'discs')} {', '.join(discs)}")
+    if isos := [volid.rpartition("/")[2] for volid in move.get("discs", {}).values()]:
+        found.append(f"ejects the {singular_or_plural(isos, 'ISO', 'ISOs')} {', '.join(isos)}")
     if storages := [f"{source} → {to}" for source, to in move.get("storage_map", {}).items()]:
         found.append(", ".join(storages) + (" (the same pool)" if move["same_pool"] else ""))
     return found
 
 
-def way_of(move: Row) -> str:
-    """Return how a guest moves, such as ``live, tank → zfs2 (the same pool)`` or ``restarts, down for about 1 min``."""
-    parts = [{"online": "live", "restart": "restarts", "offline": "not running"}[move["mode"]], *steps_of(move)]
-    if move.get("outage"):
-        parts.append(off_for(move))
+def way_of(move: Row, *details: str) -> str:
+    """Return how a guest migrates, such as ``live, tank → zfs2 (the same pool)`` or ``restart migration``."""
+    mode = {"online": "live", "restart": "restart migration", "offline": "offline"}[move["mode"]]
     why = f": {move['why_restart']}" if move.get("why_restart") else ""
-    return ", ".join(parts) + why
+    return ", ".join([mode, *steps_of(move), *details]) + why
 
 
 def is_noteworthy(move: Row) -> bool:
@@ -39,25 +37,25 @@ def is_noteworthy(move: Row) -> bool:
 
 def off_for(row: Row) -> str:
     """Return the planned downtime of a move, or of a guest that stays."""
-    return f"down for about {_rounded(_downtime(row))}"
+    return f"down for about {rounded(downtime_of(row))}"
 
 
-def _downtime(row: Row) -> float:
+def downtime_of(row: Row) -> float:
     """Plans before 1.5.0 only know for how long a guest is off."""
-    return float(row.get("downtime") or row["outage"])
+    return float(row.get("downtime") or row.get("outage") or 0)
 
 
 def price_of(moves: Iterable[Row], stays: Iterable[Row]) -> str:
-    """Return ``Without service: 2 guests, about 5 min in all.``; empty if no guest goes down."""
+    """Return ``Downtime: 2 guests, about 5 min in total.``; empty if no guest goes down."""
     stopped = [stay for stay in stays if stay["fate"] == "stop"]
     timed = [row for row in (*moves, *stopped) if row.get("outage")]
     parts = []
     if timed:
         guests = format_count(len({row["guest"] for row in timed}), "guest")
-        parts.append(f"{guests}, about {_rounded(sum(map(_downtime, timed)))} in all, with shutdown and boot")
+        parts.append(f"{guests}, about {rounded(sum(map(downtime_of, timed)))} in total, with shutdown and boot")
     if until_return := [stay for stay in stopped if not stay.get("outage")]:
         parts.append(f"{format_count(len(until_return), 'guest')} until the node is back")
-    return f"Without service: {', and '.join(parts)}.{_assumptions(timed)}" if parts else ""
+    return f"Downtime: {', and '.join(parts)}.{_assumptions(timed)}" if parts else ""
 
 
 def _assumptions(rows: Iterable[Row]) -> str:
@@ -86,6 +84,6 @@ def guest_label(row: Row) -> str:
     return f"{row['guest']} {row['name']}".rstrip()
 
 
-def _rounded(seconds: float) -> str:
+def rounded(seconds: float) -> str:
     unit = 60 if seconds >= 180 else 10
     return format_duration(max(unit, round(seconds / unit) * unit))
