@@ -65,7 +65,9 @@ def test_no_guest_of_a_node_that_is_left_out_moves(start, pinned, word):
 
 def test_the_headline_of_a_failed_run_says_where(start):
     lab = start()
-    assert job(lab, before=steps.refuse).run().report["headline"].startswith("Failed while preparing pve1. 0 of 2 nodes")
+    assert (
+        job(lab, before=steps.refuse).run().report["headline"].startswith("Failed while preparing pve1. 0 of 2 nodes")
+    )
     lab.cluster.faults.add(DPKG_FAILS)
     assert job(lab, drop_safeguards=["before"]).run().report["answer"].startswith("Failed while installing on pve1. ")
     assert job(lab).succeed().report["answer"].startswith("2 of 2 nodes done")

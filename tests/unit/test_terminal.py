@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.common import quantity
-from ansible_collections.pve.mobility.plugins.plugin_utils.terminal import printer as terminal
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal import columns, progress
+from ansible_collections.pve.mobility.plugins.plugin_utils.terminal import printer as terminal
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.guests import guest_lines
 
 TASK = "UPID:pve1:00000BB1:0003C646:6B03ABA2:qmigrate:104:root@pam:"

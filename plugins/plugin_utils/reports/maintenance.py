@@ -385,7 +385,11 @@ def _rest(report: Mapping[str, Any]) -> list[tuple[str, list[dict[str, Any]]]]:
         for item in row["stopped"]
     ]
     missed = [
-        {**item, "node": item.get("source", row["name"]), "why": f"the migration to {item['target']} failed: {item['why']}"}
+        {
+            **item,
+            "node": item.get("source", row["name"]),
+            "why": f"the migration to {item['target']} failed: {item['why']}",
+        }
         for row in report["nodes"]
         for item in row["misses"]
         if item["vmid"] not in {other["vmid"] for other in failed}

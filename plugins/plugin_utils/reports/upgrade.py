@@ -46,7 +46,11 @@ def of_journal(journal: Mapping[str, Any]) -> dict[str, Any]:
     report = of_nodes(title, rows, left_by(plan), journal.get("isos", ()))
     outstanding = list(journal.get("outstanding", ()))
     failed = f"{_failed(journal)} " if journal["stopped"] else ""
-    sentences = [failed + figures(report), *(["Not in effect:", *outstanding] if outstanding else []), *journal.get("owed", ())]
+    sentences = [
+        failed + figures(report),
+        *(["Not in effect:", *outstanding] if outstanding else []),
+        *journal.get("owed", ()),
+    ]
     sentences += [*journal.get("differences", ()), *journal.get("removed", ())]
     thin_space = journal.get("thin_space", {})
     if thin_space.get("text"):

@@ -136,7 +136,7 @@ def reasons(plan: Mapping[str, Any]) -> list[str]:
 
 
 def _warnings(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
-    """Return a line for each kind of warning about the migrations and shutdowns. Pending changes have their own lines."""
+    """Return a line for each kind of warning about the moves and shutdowns. Pending changes have their own lines."""
     known = move_kinds()
     rows = [*plan["moves"], *plan["stays"]]
     texts = {name: text for row in reversed(rows) for name, text in row.get("warning_texts", {}).items()}

@@ -48,7 +48,9 @@ def _total(row: Mapping[str, Any]) -> str:
     if row["bytes"]:
         parts.append(amount(row["sent"], row["bytes"]))
     parts += [
-        f"{row[key]} {word}" for key, word in (("moving", "migrating"), ("syncing", "replicating"), ("failed",) * 2) if row[key]
+        f"{row[key]} {word}"
+        for key, word in (("moving", "migrating"), ("syncing", "replicating"), ("failed",) * 2)
+        if row[key]
     ]
     if row["held_by"]:
         parts.append(f"waiting for {format_count(len(row['held_by']), 'migration')} that began before this run")

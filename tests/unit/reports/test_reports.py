@@ -125,9 +125,9 @@ def test_a_title_lists_versions() -> None:
 @pytest.mark.parametrize(
     ("more", "title", "answer"),
     [
-        ({"empty": True}, "Drain of pve1", "pve1 is empty in 30 s: 1 move"),
-        ({"state": "returned", "empty": True}, "Guests moved back to pve1", "All guests are back on pve1 in 30 s"),
-        ({"state": "returned", "left": [STAYED]}, "Guests moved back to pve1", "Not all guests are back on pve1"),
+        ({"empty": True}, "Drain of pve1", "pve1 is empty in 30 s: 1 migration"),
+        ({"state": "returned", "empty": True}, "Guests migrated back to pve1", "All guests are back on pve1 in 30 s"),
+        ({"state": "returned", "left": [STAYED]}, "Guests migrated back to pve1", "Not all guests are back on pve1"),
         ({"state": "restored"}, "Guests started again on pve1", "All guests run on pve1 again"),
         ({"state": "nonsense", "failed": True, "msg": "No."}, "Drain of pve1", "pve1 is not empty"),
     ],
