@@ -21,8 +21,11 @@ _PROGRAM = (
     r"|proxmox-boot-tool|ceph|rbd|lvremove|lvextend|dmsetup|systemctl|journalctl|dkms|dpkg|apt(?:-get|-mark|-cache)?"
 )
 _QUOTED = "'[^']*'|\"[^\"]*\""
-_WORD = re.compile(rf"( *)(\(?(?:{_PROGRAM}) (?:{_QUOTED}|\([^)]*\)|[^).,]|[.,](?=\S))*\S*|\S+)")
-"""Matches blanks, and then a word or a whole command. That ends with its bracket, its clause or its sentence."""
+_COMMAND = rf"\(?(?:{_PROGRAM}) (?:{_QUOTED}|\([^)]*\)|[^).,]|[.,](?=\S))*"
+"""Matches a command up to the end of its bracket, its clause or its sentence."""
+_QUANTITY = r"[\d.]+ (?:%|(?:[KMGT]iB|ms|s|min|h)\b)"
+_WORD = re.compile(rf"( *)((?:{_COMMAND}|{_QUANTITY}|\S)\S*)")
+"""Matches blanks, and then what must stay on one line."""
 
 
 def fit(text: str, width: int) -> Iterator[str]:

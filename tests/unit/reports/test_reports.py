@@ -105,8 +105,10 @@ def test_moving_guests_back_is_no_node() -> None:
     made = work_report.of_nodes("Upgrade", nodes)
     assert [" ".join(line.split()) for line in work_report.lines(made)] == [
         "Upgrade: 1 of 1 node done.",
+        "",
+        "Node Result",
         "pve1 done",
-        "Other step: guests moved back done",
+        "guests moved back done",
     ]
     nodes[1]["state"] = "open"
     made = work_report.of_nodes("Upgrade", nodes)
