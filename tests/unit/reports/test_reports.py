@@ -112,7 +112,7 @@ def test_moving_guests_back_is_no_node() -> None:
     ]
     nodes[1]["state"] = "open"
     made = work_report.of_nodes("Upgrade", nodes)
-    assert (made["good"], made["answer"]) == (False, "1 of 1 node done, but not all guests were moved back.")
+    assert (made["good"], made["answer"]) == (False, "1 of 1 node done, but not all guests migrated back.")
 
 
 def test_a_title_lists_versions() -> None:
