@@ -11,7 +11,10 @@ import pytest
 
 from tests.bench import __main__ as bench
 
+pytestmark = pytest.mark.own_lab
 
+
+@pytest.mark.long
 @pytest.mark.parametrize("name", bench.SECTIONS)
 def test_a_section_runs(name):
     assert bench.main(["--tiny", name]) == 0

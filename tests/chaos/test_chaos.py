@@ -97,6 +97,7 @@ def test_nothing_is_lost_and_the_work_is_finished_in_the_end() -> None:
     assert {seed: bad for seed in (*range(RUNS), *FOUND) if (bad := run(draw(seed)).bad)} == {}
 
 
+@pytest.mark.long
 def test_results_stay_true_while_others_act_too() -> None:
     assert {seed: bad for seed in (*range(30), *FOUND_WITH_OTHERS) if (bad := run(with_others(draw(seed))).bad)} == {}
 

@@ -12,6 +12,8 @@ from tests.integration.examples import Reader, missing, pieces
 from tools.area import CHECKOUT
 from tools.tree import sync
 
+pytestmark = pytest.mark.own_lab
+
 PAGES = [*sorted((CHECKOUT / "docs" / "docsite" / "rst").glob("*.rst")), CHECKOUT / "README.md"]
 LANGUAGES = {"yaml", "console", "text", "bash"}
 ELSEWHERE = {
@@ -20,7 +22,9 @@ ELSEWHERE = {
 }
 """Pages whose examples need more than one lab or a new checkout, and the test that runs them."""
 WITH_EXAMPLES = [
-    page for page in PAGES if page.stem not in ELSEWHERE and any(piece.kind in LANGUAGES for piece in pieces(page))
+    pytest.param(page, marks=[pytest.mark.long] if page.stem in ("rehearsal", "rolling_upgrade") else [])
+    for page in PAGES
+    if page.stem not in ELSEWHERE and any(piece.kind in LANGUAGES for piece in pieces(page))
 ]
 
 

@@ -4,11 +4,13 @@
 
 from __future__ import annotations
 
+import pytest
 from tests.integration.drain_kill import broken_off
 
 KILLS = 100
 
 
+@pytest.mark.long
 def test_killed_at_random_moments_it_ends_the_same_and_moves_no_guest_twice() -> None:
     outcomes = {seed: broken_off(seed) for seed in range(KILLS)}
     assert {seed: outcome.broken for seed, outcome in outcomes.items() if outcome.broken} == {}

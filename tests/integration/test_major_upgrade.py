@@ -7,6 +7,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
+import pytest
 from pve_lab.pve.releases import NEWEST, profile
 from tests.integration.harness import Lab, Outcome, running_lab
 from tests.integration.test_rolling_upgrade import upgrade
@@ -83,6 +84,7 @@ def test_the_checklist_runs_when_the_user_says_what_nodes_need(tmp_path: Path) -
         assert lab.writes() == []
 
 
+@pytest.mark.long
 def test_an_upgrade_that_was_interrupted_after_the_switch_is_resumed(tmp_path: Path) -> None:
     pinned = {**CLUSTER["nodes"]["pve1"], "pinned_kernel": profile((8, 4)).kernel}
     nodes = {**CLUSTER["nodes"], "pve1": pinned, "pve2": {"release": NEW.text}}

@@ -61,6 +61,7 @@ def site(tmp_path: Path) -> Iterator[Site]:
         yield Site(lab, tmp_path)
 
 
+@pytest.mark.long
 def test_the_server_can_have_an_ipv6_address(site: Site) -> None:
     made = site.copies(address="2001:db8::9", guests={"vmids": [101]})
     assert made.code == 0, made.text
@@ -75,6 +76,7 @@ def test_a_selection_without_guests_does_not_remove_the_jobs(site: Site) -> None
     assert "offsite_copies_guests selects no guest" in refused
 
 
+@pytest.mark.long
 def test_guests_without_a_complete_copy_are_reported_with_the_reason(site: Site) -> None:
     planned = site.copies("--check", guests={"vmids": [102]})
     assert "would be done for 102: create the job" in planned
@@ -118,6 +120,7 @@ def test_a_site_comes_back_by_one_command(site: Site, tmp_path: Path) -> None:
     assert site.lab.api("/nodes/pve1/lxc/200/status/current")["status"] == "running"
 
 
+@pytest.mark.long
 def test_a_container_comes_back_with_its_limit(site: Site) -> None:
     made = site.copies(guests={"vmids": [200]})
     assert made.code == 0, made.text
@@ -131,6 +134,7 @@ def test_a_container_comes_back_with_its_limit(site: Site) -> None:
     assert volume["size"] == 2 * 2**30
 
 
+@pytest.mark.long
 def test_a_node_of_a_cluster_keeps_copies_too(site: Site) -> None:
     there = {"guests": {"vmids": [101]}, "host": "pve3", "dataset": "tank/offsite"}
     made = site.copies(**there)
@@ -147,6 +151,7 @@ def test_the_audit_fails_when_the_server_is_dead(site):
     assert "The offsite copies on backup1 cannot be read" in audit
 
 
+@pytest.mark.long
 def test_a_selection_changes_only_the_jobs_of_its_guests(site):
     def noted():
         return [place.vmid for place in noted_offsite_jobs(current_records(comments()))]

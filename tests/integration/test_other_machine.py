@@ -64,6 +64,7 @@ def upgrade(lab: Lab, folder: Path, inventory: Path, **more: Any) -> Outcome:
     return play("pve.mobility.rolling_upgrade", lab, variables=given, inventory=inventory)
 
 
+@pytest.mark.long
 def test_an_upgrade_stays_on_its_nodes(twins: tuple[Lab, Lab], tmp_path: Path) -> None:
     lab, twin = twins
     there = hosts(twin, tmp_path / "there")

@@ -78,6 +78,7 @@ def test_a_drain_and_its_return_run_them_and_catch_up(lab, tmp_path, noting, los
     assert noted(tmp_path) == ["before pve2 restart", "after pve2 live restart"]
 
 
+@pytest.mark.long
 def test_an_upgrade_reports_a_lost_connection_in_each_of_them(tmp_path, noting, lose):
     def stopped(lab, **hooks):
         with webhook() as (url, messages):

@@ -16,6 +16,8 @@ from tests.integration.examples import Reader
 from tools.area import CHECKOUT
 from tools.tree import sync
 
+pytestmark = pytest.mark.own_lab
+
 MODULES = sorted((CHECKOUT / "plugins" / "modules").glob("*.py"))
 ROLES = sorted((CHECKOUT / "roles").glob("*/README.md"))
 LAB = CHECKOUT / "docs" / "labs" / "reference.yml"
@@ -139,6 +141,7 @@ def test_examples_of_modules(module: Path, tmp_path: Path) -> None:
     Reader(page, tmp_path).read()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("page", ROLES, ids=lambda page: page.parent.name)
 def test_examples_of_roles(page: Path, tmp_path: Path) -> None:
     (tmp_path / page.name).write_text(f"<!-- lab: {LAB} -->\n\n{page.read_text(encoding='utf-8')}", encoding="utf-8")

@@ -228,6 +228,7 @@ def test_a_kernel_that_will_not_boot_needs_no_restart_and_a_busy_apt_is_waited_f
         assert "so that they run the new QEMU" in done, "it moves for that, and not for a restart"
 
 
+@pytest.mark.long
 def test_the_role_takes_nodes_together_with_the_hooks_of_its_playbook(tmp_path: Path) -> None:
     (tmp_path / "tasks").mkdir()
     (tmp_path / "tasks/verify.yml").write_text("- debug: {msg: 'checked {{ rolling_upgrade_node }}'}")

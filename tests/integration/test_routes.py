@@ -10,6 +10,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
+import pytest
 from tests.integration.clusters import cluster
 from tests.integration.harness import HERE, Lab, play, running_lab
 
@@ -67,6 +68,7 @@ def _lasting(value: Any) -> Any:
     return [_lasting(item) for item in value] if isinstance(value, list) else value
 
 
+@pytest.mark.long
 def test_both_ways_return_the_same(tmp_path: Path) -> None:
     with running_lab(cluster()) as lab:
         inside, said_inside = returned(lab, tmp_path, on_host=False)

@@ -57,6 +57,7 @@ def test_a_cancelled_upgrade_is_finished_by_a_new_job(tmp_path):
         assert [row["poolid"] for row in lab.api("/pools")] == ["pve-mobility"]
 
 
+@pytest.mark.long
 def test_a_later_job_can_forbid_to_shut_guests_down(tmp_path):
     with running_lab(CLUSTER, speed=60.0) as lab:
         first = job(lab, tmp_path / "first", auto=True, pinned="stop", max_nodes=1, rolling_upgrade_last=["pve1"])

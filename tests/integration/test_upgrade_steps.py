@@ -111,6 +111,7 @@ def test_an_upgrade_and_its_report(start, tmp_path):
     assert lab.gateway.log.writes == 0
 
 
+@pytest.mark.long
 def test_killed_after_each_change_and_finished_by_a_new_job(start):
     """A change is a write to the API or the start of a step."""
     options = {"nodes": ["pve1"], "homing": "end"}

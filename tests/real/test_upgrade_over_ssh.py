@@ -15,6 +15,8 @@ from tests.integration.harness import play, running_lab, webhook
 from tests.real.test_packages import NODE, hold_lock, installed_root
 from tests.real.waiting import until
 
+pytestmark = pytest.mark.long
+
 CLUSTER = {
     "nodes": {"pve1": {}, "pve2": {**NODE, "boot": "20s"}, "pve3": {}},
     "ceph": {},

@@ -115,6 +115,7 @@ def test_a_property_string_reads_the_same_when_it_is_written_again(text):
         assert isinstance(propstring.parse_int(found, key), int)
 
 
+@pytest.mark.many_cases
 @seeded
 @given(
     st.dictionaries(st.text(), st.text(), max_size=2), st.sampled_from(["utf-8", "utf-8-sig", "utf-16", "utf-16-be"])

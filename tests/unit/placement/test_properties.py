@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import os
 
+import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
@@ -28,6 +29,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.poli
 
 from .witness import Witness
 from .world import NEW_MIX, OLD_MIX, Wish, draw
+
+pytestmark = pytest.mark.many_cases
 
 SHARES = st.sampled_from((0.0, 0.1, 0.5, 1.0))
 WISHES = st.builds(

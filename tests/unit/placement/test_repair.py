@@ -6,6 +6,7 @@ import itertools
 import random
 from dataclasses import replace
 
+import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.model.guests.guest_config import parse_guest_config
 from ansible_collections.pve.mobility.plugins.module_utils.model.guests.placement import Placement, PlacementRule
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.options import Options
@@ -42,6 +43,7 @@ def repaired(rules, start):
     return plan_repair(cluster(guests=guests, guest_configs=configs), policy).moves
 
 
+@pytest.mark.many_cases
 def test_rules_that_can_hold_are_repaired_with_the_fewest_moves():
     wrong, tried = [], 0
     for seed in range(300):

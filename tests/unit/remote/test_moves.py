@@ -318,5 +318,6 @@ def test_thirty_guests_take_at_most_60_requests_each():
     assert requests_per_guest(30) <= 60
 
 
+@pytest.mark.many_cases
 def test_random_faults_lose_nothing():
     assert campaign(0, 10)[1] == []

@@ -101,6 +101,7 @@ def test_moving_within_the_target_is_no_reason_to_keep_the_source(kind):
     assert one(lab.migrate(delete=True, **MOVE))["source_copy"] == "deleted" and source.entry is None
 
 
+@pytest.mark.many_cases
 def test_an_operator_loses_nothing_through_us():
     assert campaign(0, 6, remote_operator.run)[1] == []
 

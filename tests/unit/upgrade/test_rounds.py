@@ -129,6 +129,7 @@ def test_other_values_are_refused(value):
         parse_parallel_nodes(value)
 
 
+@pytest.mark.many_cases
 @clusters(40)
 @given(SEEDS, WISHES, st.sampled_from(list(Pinned)), st.sampled_from(list(Homing)), st.sampled_from([AUTO, 2, 9]))
 def test_random_clusters(seed, wish, pinned, homing, parallel):
