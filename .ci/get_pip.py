@@ -3,7 +3,7 @@
 """Stands in for the get-pip script that ansible-test downloads: takes pip from the Python itself, then from the index.
 
 ansible-test runs it in an empty virtual environment with pip's options and ``pip==VERSION`` as arguments.
-``tools/check.py`` puts it where ansible-test looks for its download.
+``offline_sanity.py`` puts it where ansible-test looks for its download.
 """
 
 from __future__ import annotations

@@ -10,9 +10,7 @@ Long steps that leave a processor idle come last, side by side.
 from __future__ import annotations
 
 import ast
-import importlib.util
 import os
-import re
 import resource
 import shutil
 import signal
@@ -22,7 +20,7 @@ import tempfile
 import textwrap
 import time
 import uuid
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -56,7 +54,6 @@ class Step:
     environment: dict[str, str] = field(default_factory=dict)
     nothing: str = ""
     limit: int = HUNG
-    before: Callable[[], None] | None = None
     beside: int = 0
 
 
@@ -104,7 +101,7 @@ def _run_beside(steps: Sequence[Step]) -> list[tuple[str, bool]]:
     """Several at a time, in one clean tree; each is told when it has ended."""
     outcomes: list[tuple[str, bool]] = []
     with locked("step"), tempfile.TemporaryDirectory() as folder:
-        _tidy(steps)
+        _tidy()
 
         def call(number: int, step: Step) -> tuple[Step, Path, int, float]:
             said, started = Path(folder) / str(number), time.monotonic()
@@ -125,13 +122,10 @@ def _run_beside(steps: Sequence[Step]) -> list[tuple[str, bool]]:
     return outcomes
 
 
-def _tidy(steps: Iterable[Step]) -> None:
+def _tidy() -> None:
     """Tools leave files in the tree, which the next tool, or one of another run, would take for the project's."""
     sync(clean=True)
     shutil.rmtree(HOME / ".ansible" / "collections", ignore_errors=True)
-    for step in steps:
-        if step.before and not step.nothing:
-            step.before()
 
 
 def _told(step: Step, code: int, seconds: float) -> bool:
@@ -145,7 +139,7 @@ def _run(step: Step) -> bool:
         print(step.nothing, flush=True)
         return "CI" not in os.environ
     with locked("step"):
-        _tidy([step])
+        _tidy()
         started = time.monotonic()
         code = _call(step)
     return _told(step, code, time.monotonic() - started)
@@ -277,7 +271,6 @@ def _sanity() -> Iterator[Step]:
         ("ansible-test", "sanity", "--venv", "--python", version, "--color", "no", *others),
         # By itself it would list the files of the repository around the tree, which ignores the tree.
         environment=_in_tree() | {"ANSIBLE_TEST_CONTENT_ROOT": str(TREE)},
-        before=_stand_in_for_get_pip,
         beside=240,
     )
 
@@ -345,23 +338,6 @@ def _furnish_home() -> None:
         (folder / "pip.conf").write_text(text, encoding="utf-8")
         # An index address may carry a password.
         (folder / "pip.conf").chmod(0o600)
-
-
-def _stand_in_for_get_pip() -> None:
-    """Spare ansible-test the download of pip from a host of its own: pip comes from Python and the package index."""
-    package = importlib.util.find_spec("ansible_test")
-    if package is None or package.origin is None:
-        sys.exit("ansible_test is missing from the environment: run make test, which sets it up.")
-    source = Path(package.origin).with_name("_internal").joinpath("python_requirements.py").read_text(encoding="utf-8")
-    cache = HOME / ".ansible" / "test" / "cache"
-    cache.mkdir(parents=True, exist_ok=True)
-    for version in set(re.findall(r"pip=['\"]([\d.]+)['\"]", source)):
-        script = cache / f"get_pip_{version.replace('.', '_')}.py"
-        if not script.exists():
-            shutil.copy(CHECKOUT / ".ci" / "get_pip.py", script)
-    # ansible-core 2.22 wants a package for Python 3.15 from GitHub; the released one is as good for other Pythons.
-    wanted = Path(package.origin).with_name("_data") / "requirements" / "sanity.pylint.txt"
-    wanted.write_text(re.sub(r" @ https://github.com/\S+", "", wanted.read_text(encoding="utf-8")), encoding="utf-8")
 
 
 if __name__ == "__main__":

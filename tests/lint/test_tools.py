@@ -131,7 +131,7 @@ def test_steps_beside_each_other_are_each_told_with_what_they_said(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.delenv("CI", raising=False)
-    monkeypatch.setattr(check, "_tidy", lambda steps: None)
+    monkeypatch.setattr(check, "_tidy", lambda: None)
     # The step that this test is part of holds the lock.
     monkeypatch.setattr(check, "locked", lambda name: contextlib.nullcontext())
     meeting = tmp_path / "meeting"
