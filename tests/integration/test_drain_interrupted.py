@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 import pytest
+
 from tests.integration.drain_kill import broken_off
 
 KILLS = 100

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+
 from pve_lab.pve.releases import NEWEST, profile
 from tests.integration.harness import Lab, Outcome, running_lab
 from tests.integration.test_rolling_upgrade import upgrade

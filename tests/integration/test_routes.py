@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+
 from tests.integration.clusters import cluster
 from tests.integration.harness import HERE, Lab, play, running_lab
 

@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
+
 from tests.integration.harness import Outcome, running_lab
 from tests.integration.test_rolling_upgrade import upgrade
 

@@ -7,6 +7,7 @@ import random
 from dataclasses import replace
 
 import pytest
+
 from ansible_collections.pve.mobility.plugins.module_utils.model.guests.guest_config import parse_guest_config
 from ansible_collections.pve.mobility.plugins.module_utils.model.guests.placement import Placement, PlacementRule
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.options import Options
