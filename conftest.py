@@ -6,12 +6,15 @@ from __future__ import annotations
 
 import os
 import sys
+from functools import cache
+from typing import Any
 from uuid import uuid4
 
 import hypothesis
 import pytest
+from xdist.scheduler import LoadFileScheduling
 
-from tools.area import COLLECTIONS, QUICK
+from tools.area import CHECKOUT, COLLECTIONS, QUICK
 from tools.tree import sync
 
 sync()
@@ -33,12 +36,26 @@ def _own_state_folder(tmp_path_factory: pytest.TempPathFactory, monkeypatch: pyt
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     for item in items:
-        file = item.nodeid.partition("::")[0]
-        is_unit_test = file.startswith(("tests/unit/", "tests/lab/", "tests/conformance/"))
+        is_unit_test = item.nodeid.startswith(("tests/unit/", "tests/lab/", "tests/conformance/"))
         if is_unit_test and not item.get_closest_marker("many_cases"):
             item.add_marker("main_path")
-        # The tests of a file share a lab, so one worker runs them.
-        if not item.get_closest_marker("own_lab"):
-            item.add_marker(pytest.mark.xdist_group(file))
     # Upgrades take longest. Started last, one of them would keep the other workers waiting.
     items.sort(key=lambda item: "upgrade" not in item.path.name)
+
+
+@cache
+def _has_own_labs(file: str) -> bool:
+    """A scheduler is given the names of tests without their markers, so this reads the file."""
+    return "\npytestmark = pytest.mark.own_lab\n" in (CHECKOUT / file).read_text(encoding="utf-8")
+
+
+class ByLab(LoadFileScheduling):
+    """The tests of a file share a lab, so one worker runs them, unless the file is marked ``own_lab``."""
+
+    def _split_scope(self, nodeid: str) -> str:
+        file: str = super()._split_scope(nodeid)
+        return nodeid if _has_own_labs(file) else file
+
+
+def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> ByLab | None:
+    return ByLab(config, log) if config.getvalue("dist") == "loadfile" else None

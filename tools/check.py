@@ -87,9 +87,7 @@ def _failed_tests() -> Iterator[str]:
     for report in sorted(REPORTS.glob("*.xml")):
         for case in ElementTree.parse(report).iter("testcase"):
             for problem in (*case.findall("failure"), *case.findall("error")):
-                # pytest-xdist appends the group of a test, which is its file.
-                name = case.get("name", "").partition("@tests/")[0]
-                yield f"FAILED {case.get('classname', '').replace('.', '/')}.py::{name}"
+                yield f"FAILED {case.get('classname', '').replace('.', '/')}.py::{case.get('name')}"
                 yield textwrap.indent(problem.get("message", "")[:_MESSAGE_LENGTH], "    ")
 
 
@@ -227,7 +225,7 @@ def _spread(title: str, marks: str) -> Step:
     """Run tests of all folders that have no step of their own. conftest.py marks and orders them."""
     others = (f"--ignore=tests/{name}" for name in ("acceptance", "lint", "package", "real", "rulebooks", "zfs"))
     # Tests wait for labs as much as they compute.
-    spread = ("--numprocesses", "4", "--dist", "loadgroup", "--no-loadscope-reorder")
+    spread = ("--numprocesses", "4", "--dist", "loadfile", "--no-loadscope-reorder")
     report = ("--durations", "15", f"--junitxml={REPORTS}/{marks}.xml")
     return Step(title, (sys.executable, "-m", "pytest", "-q", "-m", marks, *spread, *report, *others), folder=CHECKOUT)
 
