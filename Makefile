@@ -58,7 +58,7 @@ bench:
 	$(ENTER) dev python -m tests.bench $(SECTIONS)
 
 mutants:
-	$(ENTER) mutants python -m tests.mutants $(FILES)
+	$(ENTER) mutants python -m tests.unit.mutants $(FILES)
 
 test:
 	$(ENTER) dev python -m tools.check lint unit

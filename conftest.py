@@ -36,7 +36,7 @@ def _own_state_folder(tmp_path_factory: pytest.TempPathFactory, monkeypatch: pyt
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     for item in items:
-        is_unit_test = item.nodeid.startswith(("tests/unit/", "tests/lab/", "tests/conformance/"))
+        is_unit_test = item.nodeid.startswith(("tests/unit/", "tests/lab/"))
         if is_unit_test and not item.get_closest_marker("many_cases"):
             item.add_marker("main_path")
     # Upgrades take longest. Started last, one of them would keep the other workers waiting.

@@ -30,7 +30,7 @@ tags:
   - infrastructure
 dependencies: {}
 # What the collection is made with stays in the repository: a user gets meta, plugins, roles, playbooks, rulebooks,
-# documentation, changelogs and licences. tests/package compares what is left with a list.
+# documentation, changelogs and licences. tests/system/package compares what is left with a list.
 build_ignore:
   - .*
   - changelogs/.plugin-cache.yaml

@@ -51,7 +51,7 @@ COLLECTIONS = AREA / "collections"
 TREE = COLLECTIONS / "ansible_collections" / "pve" / "mobility"
 CACHE = AREA / "cache"
 HOME = AREA / "home"
-QUICK = {"PYTHONPATH": str(CHECKOUT / "tests" / "quick")}
+QUICK = {"PYTHONPATH": str(CHECKOUT / "tests" / "helpers" / "fast_start")}
 """Environment of programs that tests start: modules are not compiled anew each time, see the file there."""
 
 

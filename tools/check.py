@@ -65,7 +65,7 @@ def main(arguments: list[str]) -> int:
     started = time.monotonic()
     shutil.rmtree(REPORTS, ignore_errors=True)
     _furnish_home()
-    os.environ["ANSIBLE_CONFIG"] = str(CHECKOUT / "tests" / "quick" / "ansible.cfg")
+    os.environ["ANSIBLE_CONFIG"] = str(CHECKOUT / "tests/helpers/fast_start/ansible.cfg")
     if not sys.stdout.isatty():
         os.environ |= {"NO_COLOR": "1", "ANSIBLE_NOCOLOR": "1"}
     steps = [step for part in arguments or _STEPS for step in _STEPS[part]()]
@@ -223,7 +223,7 @@ def _integration() -> Iterator[Step]:
 
 def _spread(title: str, marks: str) -> Step:
     """Run tests of all folders that have no step of their own. conftest.py marks and orders them."""
-    others = (f"--ignore=tests/{name}" for name in ("acceptance", "lint", "package", "real", "rulebooks", "zfs"))
+    others = (f"--ignore=tests/{name}" for name in ("acceptance", "lint", "system"))
     # Tests wait for labs as much as they compute.
     spread = ("--numprocesses", "4", "--dist", "loadfile", "--no-loadscope-reorder")
     report = ("--durations", "15", f"--junitxml={REPORTS}/{marks}.xml")
@@ -241,21 +241,21 @@ def _acceptance() -> Iterator[Step]:
 
 
 def _real() -> Iterator[Step]:
-    step = _pytest("real programs: pytest tests/real", "real")
+    step = _pytest("real programs: pytest tests/system/programs", "system/programs")
     chosen = ("-m", "not long") if os.environ.get("WITHOUT_LONG") else ()
     yield replace(step, command=(*step.command, *chosen), beside=900)
 
 
-def _pytest(title: str, name: str) -> Step:
+def _pytest(title: str, folder: str) -> Step:
     return Step(
         title,
-        (sys.executable, "-m", "pytest", "-q", f"tests/{name}", f"--junitxml={REPORTS}/{name}.xml"),
+        (sys.executable, "-m", "pytest", "-q", f"tests/{folder}", f"--junitxml={REPORTS}/{Path(folder).name}.xml"),
         folder=CHECKOUT,
     )
 
 
 def _zfs() -> Iterator[Step]:
-    step = _pytest("real OpenZFS: pytest tests/zfs", "zfs")
+    step = _pytest("real OpenZFS: pytest tests/system/zfs", "system/zfs")
     chosen = ("-m", "not long") if "CI" in os.environ else ()
     yield replace(step, command=(*step.command, "--durations", "10", *chosen), nothing=zfs_why_not(), beside=900)
 
@@ -278,16 +278,16 @@ def _molecule() -> Iterator[Step]:
         name = file.parent.name
         yield Step(
             f"molecule: {name}",
-            (sys.executable, str(CHECKOUT / "tests" / "quick" / "beside.py"), "molecule", "test", "-s", name),
+            (sys.executable, str(CHECKOUT / "tests/helpers/fast_start/beside.py"), "molecule", "test", "-s", name),
             environment=_in_tree() | QUICK,
             beside={"rolling_upgrade": 120, "zfs_storage": 80, "migration_network": 70}.get(name, 40),
         )
 
 
 def _package() -> Iterator[Step]:
-    archive = _pytest("the archive: pytest tests/package", "package")
+    archive = _pytest("the archive: pytest tests/system/package", "system/package")
     yield replace(archive, command=(*archive.command, "--numprocesses", "2", "--dist", "loadfile"), beside=240)
-    rulebooks = _pytest("ansible-rulebook: pytest tests/rulebooks", "rulebooks")
+    rulebooks = _pytest("ansible-rulebook: pytest tests/system/rulebooks", "system/rulebooks")
     yield replace(rulebooks, nothing=rulebooks_why_not(), beside=45)
     yield Step(
         "ansible-galaxy collection build",

@@ -7,7 +7,7 @@
 # SANITY=yes adds the sanity tests of that ansible-core.
 set -u
 TESTS=${TESTS:-tests/unit tests/integration/test_migrate.py tests/integration/test_secrets.py \
-    tests/package/test_alone.py}
+    tests/system/package/test_alone.py}
 SANITY=${SANITY:-}
 export TESTS SANITY
 failed=''

@@ -83,4 +83,4 @@ jobs:
       - uses: actions/setup-python@v5
         with:
           python-version: "3.13"
-      - run: sh tools/enter.sh dev python -m tests.chaos --runs 5000 --new-seeds ${{ matrix.options }}
+      - run: sh tools/enter.sh dev python -m tests.integration.chaos --runs 5000 --new-seeds ${{ matrix.options }}

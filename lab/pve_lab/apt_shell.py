@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""apt and dpkg on a node. tests/real/test_packages.py compares them with the real programs."""
+"""apt and dpkg on a node. tests/system/programs/test_packages.py compares them with the real programs."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The programs that show the links, ports, paths and DKMS modules of a node. tests/real compares them."""
+"""The programs that show the links, ports, paths and DKMS modules of a node. tests/system/programs compares them."""
 
 from __future__ import annotations
 

@@ -20,7 +20,7 @@ import requests
 from requests.adapters import HTTPAdapter
 
 from tests.acceptance import linux
-from tests.integration.harness import trusting
+from tests.helpers.harness import trusting
 
 PATIENCE_S = 600
 """How long anything may take that the suite waits for."""

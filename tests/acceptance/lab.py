@@ -9,7 +9,7 @@ from typing import Any
 from pve_lab.handout import environment
 from tests.acceptance import linux
 from tests.acceptance.cluster import Cluster, ClusterError
-from tests.integration.harness import Lab
+from tests.helpers.harness import Lab
 
 _STORAGES = {
     "local": {"type": "dir", "path": "/var/lib/vz", "content": "iso,vztmpl,backup"},

@@ -14,7 +14,7 @@ from pve_lab.handout import write_inventory
 from tests.acceptance.cluster import Cluster, ClusterError, read_inventory
 from tests.acceptance.lab import LabCluster, cluster_file
 from tests.acceptance.stage import Stage, Unsuitable, without_zfs
-from tests.integration.harness import Lab, running_lab
+from tests.helpers.harness import Lab, running_lab
 from tools.area import COLLECTIONS
 
 _NEEDED = ("PROXMOX_HOST", "PROXMOX_USER", "PROXMOX_TOKEN_ID", "PROXMOX_TOKEN_SECRET")

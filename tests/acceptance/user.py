@@ -22,7 +22,7 @@ from tests.acceptance.features import Manual
 from tests.acceptance.judge import RECORD, Judge, differences
 from tests.acceptance.lab import LabCluster
 from tests.acceptance.stage import NAME, OWNER
-from tests.integration import ready
+from tests.helpers import ready
 from tools.area import CHECKOUT, COLLECTIONS
 
 ACCOUNT = f"{NAME}@pve"

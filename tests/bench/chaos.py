@@ -6,9 +6,9 @@ from __future__ import annotations
 
 from collections import Counter
 
-from tests.chaos.draw import draw
-from tests.chaos.run import KINDS, run
-from tests.chaos.safeguards import with_safeguards
+from tests.integration.chaos.draw import draw
+from tests.integration.chaos.run import KINDS, run
+from tests.integration.chaos.safeguards import with_safeguards
 
 RUNS = 2000
 MUST_BE_ZERO = tuple(f"chaos_{name}" for name in KINDS)

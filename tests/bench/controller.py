@@ -15,7 +15,7 @@ from pathlib import Path
 
 from pve_lab import node_hosts
 from pve_lab.cluster_file.generate import generate
-from tests.integration.harness import Lab, controller, running_lab
+from tests.helpers.harness import Lab, controller, running_lab
 from tools.area import AREA, CHECKOUT, COLLECTIONS
 
 BASELINE = "01e07090"

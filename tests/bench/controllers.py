@@ -6,7 +6,7 @@ from __future__ import annotations
 
 from collections import Counter
 
-from tests.chaos.controllers import TROUBLES, VERDICTS, Controllers
+from tests.integration.chaos.controllers import TROUBLES, VERDICTS, Controllers
 
 RUNS = 2000
 MUST_BE_ZERO = tuple(f"controllers_{name}" for name in VERDICTS)

@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from tests.chaos.copies import RUNS
+from tests.integration.chaos.copies import RUNS
 
 MUST_BE_ZERO = tuple(f"{kind}_chaos_wrong" for kind in RUNS)
 

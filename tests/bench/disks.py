@@ -12,9 +12,9 @@ from typing import Any
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import drain_storage
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.request import DiskRequest
 from ansible_collections.pve.mobility.plugins.module_utils.planning.storage.storage_drain import DrainOptions
-from tests.conformance.client import Lab
-from tests.integration.disk_kill import broken_off, run
-from tests.integration.inprocess import LabSession, reading
+from tests.helpers.client import Lab
+from tests.helpers.disk_kill import broken_off, run
+from tests.helpers.inprocess import LabSession, reading
 
 MUST_BE_ZERO = ("move_disk_lost_volumes", "move_disk_copied_twice")
 KILLS = 200

@@ -12,10 +12,10 @@ from dataclasses import dataclass, field
 from statistics import median
 
 from tests.bench.least_outage import Choices, downtimes, rebooting_each_node
-from tests.chaos.full import KINDS, MIB, draw, used_mib
-from tests.chaos.wire import connected, scratch
-from tests.conformance.client import Lab
-from tests.integration.upgrade_job import Job, outdated
+from tests.helpers.client import Lab
+from tests.helpers.upgrade_job import Job, outdated
+from tests.helpers.wire import connected, scratch
+from tests.integration.chaos.full import KINDS, MIB, draw, used_mib
 
 MUST_BE_ZERO = ("downtime_refused", "downtime_unfinished", "downtime_overfilled", "downtime_more_than_reboots")
 CLUSTERS = 8

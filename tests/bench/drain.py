@@ -17,9 +17,9 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.drain
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.request import from_options
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.plan import ParallelLimits
 from pve_lab.sim.network import Transfer
-from tests.conformance.client import Lab
-from tests.integration.drain_kill import broken_off
-from tests.integration.inprocess import LabSession, reading
+from tests.helpers.client import Lab
+from tests.helpers.drain_kill import broken_off
+from tests.helpers.inprocess import LabSession, reading
 
 SIZES = {10: 8, 30: 8, 100: 4, 300: 2}
 """How many guests the node has, and how many such clusters are drained: with few guests much is chance."""

@@ -19,8 +19,8 @@ from pathlib import Path
 import yaml
 
 from tests.bench.peers import require_fair
-from tests.integration.drain_case import CLUSTER
-from tests.integration.harness import Lab, running_lab
+from tests.helpers.drain_case import CLUSTER
+from tests.helpers.harness import Lab, running_lab
 from tools.area import AREA, COLLECTIONS
 
 TOOLS = {"pvecontrol": "pvecontrol==0.8.0", "proxlb": "proxlb==2.3.0"}

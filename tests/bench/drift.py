@@ -10,7 +10,7 @@ from pathlib import Path
 from pve_lab import node_hosts
 from pve_lab.cluster_file.generate import generate
 from tests.bench.controller import cost
-from tests.integration.harness import running_lab
+from tests.helpers.harness import running_lab
 from tools.area import COLLECTIONS
 
 SNAPSHOT = "- {hosts: localhost, gather_facts: false, tasks: [{pve.mobility.cluster_info: {subset: all}}]}\n"

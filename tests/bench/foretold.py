@@ -12,8 +12,8 @@ from typing import Any
 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.drain import run
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.request import from_options
-from tests.conformance.client import Lab
-from tests.integration.inprocess import LabSession, reading
+from tests.helpers.client import Lab
+from tests.helpers.inprocess import LabSession, reading
 
 NODES = ("pve1", "pve2", "pve3", "pve4")
 LINKS = ("1Gbit", "10Gbit", "25Gbit")

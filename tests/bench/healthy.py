@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from tests.chaos.healthy import HealthyUpgrade
+from tests.integration.chaos.healthy import HealthyUpgrade
 
 RUNS = 100
 MUST_BE_ZERO = ("healthy_upgrades_wrong", "healthy_drains_wrong")

@@ -15,8 +15,8 @@ from dataclasses import dataclass
 from itertools import combinations
 from typing import Any
 
-from tests.chaos.full import MIB, seconds, used_mib
-from tests.conformance.client import Lab
+from tests.helpers.client import Lab
+from tests.integration.chaos.full import MIB, seconds, used_mib
 
 _OFF = ("qmshutdown", "qmstop", "vzshutdown", "vzstop", "vzmigrate")
 _ON = ("qmstart", "vzstart")

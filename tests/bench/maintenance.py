@@ -13,9 +13,9 @@ from pathlib import Path
 from statistics import mean
 from typing import Any
 
-from tests.conformance.client import Lab
-from tests.integration.as_user import call
-from tests.integration.drain_case import drain
+from tests.helpers.as_user import call
+from tests.helpers.client import Lab
+from tests.helpers.drain_case import drain
 
 NODE = "pve1"
 CASES = ((10, 1), (10, 5), (10, 9), (10, 10), (30, 15))

@@ -6,11 +6,11 @@ from __future__ import annotations
 
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.bench.adhoc import call
 from tests.bench.cluster import CLUSTER, many_under_ha
 from tests.bench.peers import FAILURE
-from tests.integration.harness import SPEED, Lab, running_lab
-from tests.integration.truth import move
+from tests.helpers.adhoc import call
+from tests.helpers.harness import SPEED, Lab, running_lab
+from tests.helpers.truth import move
 
 HA_GUESTS = 100
 MUST_BE_ZERO = ("ha_false_success",)

@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from tests.chaos.mixed import many
+from tests.integration.chaos.mixed import many
 
 RUNS = 1000
 MUST_BE_ZERO = ("mixed_wrong",)

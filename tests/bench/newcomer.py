@@ -6,7 +6,7 @@ from __future__ import annotations
 
 from collections import Counter
 
-from tests.chaos.newcomer import visit
+from tests.integration.chaos.newcomer import visit
 
 _KINDS = ("stuck", "worse", "twice", "refused")
 MUST_BE_ZERO = tuple(f"newcomer_{kind}" for kind in _KINDS)

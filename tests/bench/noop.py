@@ -16,7 +16,7 @@ from typing import Any
 
 from tests.bench import peers
 from tests.bench.cluster import CLUSTER
-from tests.integration.harness import Lab, play, running_lab
+from tests.helpers.harness import Lab, play, running_lab
 from tools.area import COLLECTIONS
 
 TASKS = 20

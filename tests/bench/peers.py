@@ -13,10 +13,10 @@ import zipfile
 from pathlib import Path
 from typing import Any
 
-from tests.bench.adhoc import Cost, call
 from tests.bench.cluster import CLUSTER
-from tests.integration.harness import HUNG, Lab, controller, running_lab
-from tests.integration.ready import run
+from tests.helpers.adhoc import Cost, call
+from tests.helpers.harness import HUNG, Lab, controller, running_lab
+from tests.helpers.ready import run
 from tools.area import AREA
 
 BUNDLE = "ansible==14.5.0"

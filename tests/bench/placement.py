@@ -13,11 +13,11 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.co
 from ansible_collections.pve.mobility.plugins.module_utils.inputs.placement import parse_placement
 from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.planner import plan_upgrade
 from pve_lab.cluster_file.generate import generate
-from tests.agreement.session import snapshot
 from tests.bench import drain
 from tests.bench.rounds import POLICY
-from tests.conformance.client import Lab
-from tests.integration.as_user import call
+from tests.helpers.as_user import call
+from tests.helpers.client import Lab
+from tests.helpers.session import snapshot
 
 MUST_BE_ZERO = ("placement_rules_broken_at_the_end",)
 

@@ -12,12 +12,12 @@ from pathlib import Path
 
 from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import serialize_snapshot
 from pve_lab.cluster_file.generate import generate
-from tests.agreement.draw import draw
-from tests.agreement.recall import Recall, of_fixtures
-from tests.agreement.run import Word, run
-from tests.agreement.session import snapshot
 from tests.bench.snapshot import NODES, SIZES
-from tests.conformance.client import Lab
+from tests.helpers.client import Lab
+from tests.helpers.session import snapshot
+from tests.integration.predictions.draw import draw
+from tests.integration.predictions.recall import Recall, of_fixtures
+from tests.integration.predictions.run import Word, run
 from tools.area import AREA, CHECKOUT
 
 MUST_BE_ZERO = ("preflight_misses", "preflight_false_alarms")

@@ -6,10 +6,10 @@ from __future__ import annotations
 
 from collections import Counter
 
-from tests.chaos.recovery import Night
-from tests.chaos.recovery_judge import KINDS
-from tests.integration.lab_host import LabHost
-from tests.integration.recovery_case import DISK, copies, dead, recover, vm
+from tests.helpers.lab_host import LabHost
+from tests.helpers.recovery_case import DISK, copies, dead, recover, vm
+from tests.integration.chaos.recovery import Night
+from tests.integration.chaos.recovery_judge import KINDS
 
 LIMIT_S = 120
 MUST_BE_ZERO = ("recovery_start_over_limit_s", "recovery_not_booted", *(f"recovery_chaos_{kind}" for kind in KINDS))

@@ -6,9 +6,9 @@ from __future__ import annotations
 
 import sys
 
-from tests.chaos import remote_operator
-from tests.chaos.remote import campaign
-from tests.chaos.two_clusters import TwoClusters, shipped
+from tests.helpers.two_clusters import TwoClusters, shipped
+from tests.integration.chaos import remote_operator
+from tests.integration.chaos.remote import campaign
 
 _VIOLATIONS = ("lost", "ran_twice", "late_refusals", "unprotected", "untrue")
 MUST_BE_ZERO = tuple(f"remote_{name}" for name in _VIOLATIONS)

@@ -6,8 +6,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from tests.bench.adhoc import call
-from tests.integration.harness import running_lab
+from tests.helpers.adhoc import call
+from tests.helpers.harness import running_lab
 
 NODES = [f"pve{number}" for number in range(1, 9)]
 MUST_BE_ZERO = ("replication_second_run_changed",)

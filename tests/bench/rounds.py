@@ -14,8 +14,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.po
 from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.planner import plan_upgrade
 from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.policy import AUTO, UpgradePolicy
 from pve_lab.cluster_file.generate import generate
-from tests.agreement.session import snapshot
-from tests.conformance.client import Lab
+from tests.helpers.client import Lab
+from tests.helpers.session import snapshot
 from tests.unit.placement.witness import Witness
 from tools.debian import provide
 

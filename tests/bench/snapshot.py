@@ -20,7 +20,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import
     serialize_snapshot,
 )
 from pve_lab.cluster_file.generate import generate
-from tests.integration.harness import Lab, running_lab
+from tests.helpers.harness import Lab, running_lab
 from tools.area import AREA
 
 NODES = 32

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 from collections import Counter
 
-from tests.chaos.unclean import VERDICTS, UncleanUpgrade
+from tests.integration.chaos.unclean import VERDICTS, UncleanUpgrade
 
 RUNS = 100
 MUST_BE_ZERO = tuple(f"unclean_{name}" for name in VERDICTS)

@@ -17,10 +17,10 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.prog
     UpgradeProgress,
 )
 from pve_lab.cluster_file.generate import generate
-from tests.chaos.upgrades import UpgradeChaos
-from tests.chaos.wire import connected, scratch
-from tests.conformance.client import Lab
-from tests.integration.upgrade_job import Job, operator_state, outdated, records
+from tests.helpers.client import Lab
+from tests.helpers.upgrade_job import Job, operator_state, outdated, records
+from tests.helpers.wire import connected, scratch
+from tests.integration.chaos.upgrades import UpgradeChaos
 
 MUST_BE_ZERO = ("upgrade_chaos_wrong", "upgrade_record_bytes_over_64k")
 

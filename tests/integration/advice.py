@@ -8,9 +8,9 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.execution import status
 from pve_lab.control import execute
+from tests.helpers.by_token import audit, session_of
+from tests.helpers.inprocess import reading
 from tests.integration.advice_census import is_form_of, table
-from tests.integration.by_token import audit, session_of
-from tests.integration.inprocess import reading
 
 _END = r"(?=\)|`|, |\.(?:\s|$)| on \w| first| there|\n|$)"
 _typed = []

@@ -6,7 +6,7 @@
 # A test is named from this folder, or with its folder from tests/. Instead of tests, a row can have:
 #   like TEST  that test runs the same command, taken from another message
 #   looks      it changes nothing
-#   sent       the collection runs it itself: see tests/real/shells
+#   sent       the collection runs it itself: see tests/system/programs/shells
 #   prose      it names a program or a process, and is not meant to be typed
 api/errors.py:
   pct unlock: like test_advice_guests::test_a_refused_move[ct-lock]
@@ -176,8 +176,8 @@ execution/packages/major.py:
   apt-mark showhold: looks
   pve-network-interface-pinning generate: test_advice_nodes::test_cards_that_9_may_rename
 execution/packages/obstacles.py:
-  apt-get install: real/test_bootable::test_the_advice_brings_the_headers_although_newer_ones_are_out
-  dkms autoinstall: like real/test_bootable::test_the_advice_builds_the_modules_of_the_next_kernel
+  apt-get install: system/programs/test_bootable::test_the_advice_brings_the_headers_although_newer_ones_are_out
+  dkms autoinstall: like system/programs/test_bootable::test_the_advice_builds_the_modules_of_the_next_kernel
   dkms status: looks
 execution/packages/old_code.py:
   proxmox-boot-tool kernel list: looks
@@ -188,7 +188,7 @@ execution/packages/run.py:
 execution/packages/selection.py:
   apt-cache policy: looks
 execution/packages/space.py:
-  apt autoremove: real/test_bootable::test_the_advice_makes_room
+  apt autoremove: system/programs/test_bootable::test_the_advice_makes_room
 execution/recovery/backups.py:
   ansible-playbook pve.mobility.offsite_restore:
     test_advice_elsewhere::test_a_guest_of_a_dead_node_comes_back_from_its_offsite_copy
@@ -253,8 +253,8 @@ execution/upgrade/service.py:
   ha-manager crm-command node-maintenance: test_advice_nodes::test_all_that_an_abandoned_upgrade_still_holds
   qm|pct set --onboot: test_advice_nodes::test_all_that_an_abandoned_upgrade_still_holds
 execution/upgrade/node_health.py:
-  apt-get install: real/test_bootable::test_the_advice_builds_the_modules_of_the_next_kernel
-  dkms autoinstall: real/test_bootable::test_the_advice_builds_the_modules_of_the_next_kernel
+  apt-get install: system/programs/test_bootable::test_the_advice_builds_the_modules_of_the_next_kernel
+  dkms autoinstall: system/programs/test_bootable::test_the_advice_builds_the_modules_of_the_next_kernel
 model/zfs/datasets.py:
   zfs release: test_recover_datasets::test_the_plan_knows_what_would_fail_the_rollback
 model/records/left_behind.py:

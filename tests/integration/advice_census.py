@@ -15,7 +15,7 @@ from pathlib import Path
 
 import yaml
 
-from tests.real.shells import census as shells
+from tests.system.programs.shells import census as shells
 from tools.area import CHECKOUT
 
 EITHER = "qm|pct"

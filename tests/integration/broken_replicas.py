@@ -2,9 +2,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """A cluster with replicas, the events that break them, and an outside look at the disks."""
 
-from tests.conformance.client import Lab
-from tests.integration.by_token import sh, succeeds
-from tests.integration.recovery_case import bring_back, kill
+from tests.helpers.by_token import sh, succeeds
+from tests.helpers.client import Lab
+from tests.helpers.recovery_case import bring_back, kill
 
 ZFS = {"type": "zfspool", "content": "images,rootdir", "sparse": True, "size": "100G"}
 STORAGES = {

@@ -4,7 +4,7 @@
 
 import json
 
-from tests.integration.recovery_case import bring_back, kill
+from tests.helpers.recovery_case import bring_back, kill
 from tests.integration.test_ordinary_clusters import RBD, ZFS, start
 
 SAN = {"type": "lvm", "vgname": "san-1", "shared": True, "content": "images,rootdir", "size": "1T"}

@@ -18,12 +18,12 @@ from ansible_collections.pve.mobility.plugins.module_utils import surface
 from ansible_collections.pve.mobility.plugins.plugin_utils.reports import maintenance, page
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.printer import Terminal
 from pve_lab.control import execute
-from tests.chaos.wire import ACCESS, connected, scratch
-from tests.conformance.client import Lab
+from tests.helpers.as_user import MODULES
+from tests.helpers.client import Lab
+from tests.helpers.inprocess import Killed
+from tests.helpers.upgrade_job import Job
+from tests.helpers.wire import ACCESS, connected, scratch
 from tests.integration.advice import works
-from tests.integration.as_user import MODULES
-from tests.integration.inprocess import Killed
-from tests.integration.upgrade_job import Job
 
 VMID, NEIGHBOUR = 100, 101
 CLUSTER = {

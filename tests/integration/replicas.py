@@ -13,8 +13,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.replication
 from ansible_collections.pve.mobility.plugins.module_utils.execution.replication.request import from_options
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot import reader
 from pve_lab.control import Control
-from tests.conformance.client import Lab
-from tests.integration.inprocess import LabSession, reading
+from tests.helpers.client import Lab
+from tests.helpers.inprocess import LabSession, reading
 
 NODES = ["pve1", "pve2", "pve3", "pve4"]
 STORAGES: dict[str, Any] = {

@@ -6,13 +6,13 @@ import re
 
 import pytest
 
-from tests.chaos import drift_world as world
-from tests.conformance.client import Lab
+from tests.helpers.by_token import audit, fails, run_printed_repair, sh, succeeds, task
+from tests.helpers.client import Lab
+from tests.helpers.recovery_case import STORAGES, bring_back, datasets, dead, job_states, kill, recover, vm
 from tests.integration import broken_replicas as broken
 from tests.integration import test_apply as apply
 from tests.integration.advice import in_audit, in_status, paste, printed, typed_what_the_census_says, works
-from tests.integration.by_token import audit, fails, run_printed_repair, sh, succeeds, task
-from tests.integration.recovery_case import STORAGES, bring_back, datasets, dead, job_states, kill, recover, vm
+from tests.integration.chaos import drift_world as world
 from tests.integration.test_apply import _own_folder
 
 __all__ = ["_own_folder", "typed_what_the_census_says"]

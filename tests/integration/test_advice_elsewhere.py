@@ -10,11 +10,11 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Conflict, MobilityError
 from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.read import read_zfs
-from tests.chaos.two_clusters import TwoClusters, shipped
+from tests.helpers.by_token import sh
+from tests.helpers.offsite_site import Site
+from tests.helpers.recovery_case import kill, recover
+from tests.helpers.two_clusters import TwoClusters, shipped
 from tests.integration.advice import paste, printed, typed_what_the_census_says, variables_of, works
-from tests.integration.by_token import sh
-from tests.integration.offsite_site import Site
-from tests.integration.recovery_case import kill, recover
 from tests.unit.remote import test_operator as operator
 from tests.unit.remote import test_refusals as refusals
 

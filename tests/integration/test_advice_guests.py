@@ -10,8 +10,10 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blo
 from ansible_collections.pve.mobility.plugins.module_utils.execution.guest.closing import run_with_closing_look
 from ansible_collections.pve.mobility.plugins.module_utils.execution.locate import read_resources
 from ansible_collections.pve.mobility.plugins.module_utils.model.verdicts.final_state import GuestStart
-from tests.chaos.wire import scratch
-from tests.conformance.client import Lab
+from tests.helpers.by_token import fails, sh, succeeds
+from tests.helpers.client import Lab
+from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.wire import scratch
 from tests.integration import test_identity as identity
 from tests.integration import test_source_dies as dies
 from tests.integration.advice import (
@@ -23,8 +25,6 @@ from tests.integration.advice import (
     variables_of,
     works,
 )
-from tests.integration.by_token import fails, sh, succeeds
-from tests.integration.inprocess import LabSession, reading
 
 __all__ = ["typed_what_the_census_says"]
 NAS = {"type": "nfs", "server": "10.0.0.9", "export": "/x", "content": "images,rootdir", "size": "1T"}

@@ -10,17 +10,17 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Mob
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node import noout
 from ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade.service import _noout_undo_commands
 from ansible_collections.pve.mobility.plugins.module_utils.work import parent_pool as resting
+from tests.helpers.by_token import fails, sh, succeeds
+from tests.helpers.inprocess import Killed, LabSession
+from tests.helpers.recovery_case import STORAGES, alive, bring_back, kill, recover, running, vm
+from tests.helpers.upgrade_job import Job, operator_state
 from tests.integration import test_node_packages as single
 from tests.integration import test_recover_misplaced as misplaced
 from tests.integration import test_relaxed_rules as relaxed
 from tests.integration import test_upgrade_effect as effect
 from tests.integration.advice import paste, printed, typed_what_the_census_says, variables_of, works
-from tests.integration.by_token import fails, sh, succeeds
-from tests.integration.inprocess import Killed, LabSession
-from tests.integration.recovery_case import STORAGES, alive, bring_back, kill, recover, running, vm
 from tests.integration.replicas import control
 from tests.integration.test_upgrade_steps import CLUSTER, VM, job, killed, start
-from tests.integration.upgrade_job import Job, operator_state
 
 __all__ = ["start", "typed_what_the_census_says"]
 SETTLED = {"settled": True}

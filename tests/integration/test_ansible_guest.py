@@ -17,9 +17,9 @@ import yaml
 from ansible_collections.pve.mobility.plugins.plugin_utils.action import avoid_system_proxies
 from pve_lab.handout import variables
 from pve_lab.node_hosts import write
-from tests.integration.clusters import STORAGES
-from tests.integration.harness import play, running_lab
-from tests.integration.worker import run_task
+from tests.helpers.clusters import STORAGES
+from tests.helpers.harness import play, running_lab
+from tests.helpers.worker import run_task
 
 
 @pytest.fixture(scope="module")

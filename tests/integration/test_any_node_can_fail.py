@@ -12,10 +12,10 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import
 from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_cluster
 from ansible_collections.pve.mobility.plugins.plugin_utils import preflight_result
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal import node_failures
-from tests.conformance.client import Lab
-from tests.integration.by_token import succeeds
-from tests.integration.inprocess import LabSession
-from tests.integration.recovery_case import kill
+from tests.helpers.by_token import succeeds
+from tests.helpers.client import Lab
+from tests.helpers.inprocess import LabSession
+from tests.helpers.recovery_case import kill
 
 FINE = "Any node can fail"
 TWO_OF_TWO = {"size": 2, "min_size": 2}

@@ -13,12 +13,12 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import MobilityError
 from ansible_collections.pve.mobility.plugins.module_utils.execution.api_access import from_options, run
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.privileges import FEATURES
-from tests.bench.adhoc import call as adhoc
-from tests.conformance.client import Lab
-from tests.integration.as_user import Outcome, call, grant
-from tests.integration.harness import play, running_lab
-from tests.integration.inprocess import LabSession
-from tests.integration.privilege_cases import CLUSTER, Case, cases
+from tests.helpers.adhoc import call as adhoc
+from tests.helpers.as_user import Outcome, call, grant
+from tests.helpers.client import Lab
+from tests.helpers.harness import play, running_lab
+from tests.helpers.inprocess import LabSession
+from tests.helpers.privilege_cases import CLUSTER, Case, cases
 from tests.integration.replicas import control
 
 OWN = "token:mobility@pve!ansible"

@@ -7,12 +7,12 @@ from __future__ import annotations
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.inputs.placement import with_known_guests
-from tests.chaos import drift_world as world
-from tests.chaos.judge import running
-from tests.conformance.client import Lab
-from tests.integration import recovery_case
-from tests.integration.as_user import call
-from tests.integration.drift_case import EVERYTHING, exported, not_in_order, run
+from tests.helpers import recovery_case
+from tests.helpers.as_user import call
+from tests.helpers.client import Lab
+from tests.helpers.drift_case import EVERYTHING, exported, not_in_order, run
+from tests.integration.chaos import drift_world as world
+from tests.integration.chaos.judge import running
 from tests.integration.test_new_storage_id import OLD_TOKEN, token
 
 ZFS = {"type": "zfspool", "pool": "tank/vm", "content": "images,rootdir", "sparse": True, "size": "1T"}

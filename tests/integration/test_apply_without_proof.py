@@ -6,9 +6,9 @@ from __future__ import annotations
 
 import pytest
 
-from tests.chaos import drift_world as world
-from tests.chaos.judge import running
-from tests.integration.drift_case import EVERYTHING
+from tests.helpers.drift_case import EVERYTHING
+from tests.integration.chaos import drift_world as world
+from tests.integration.chaos.judge import running
 from tests.integration.test_apply import CONTAINER, COPIED, NEW_ID, VM, ZFS, _own_folder, applied, cluster
 from tests.integration.test_without_proof import Proof
 from tools.irreversible import STEPS

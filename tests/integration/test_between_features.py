@@ -4,14 +4,14 @@
 
 import yaml
 
-from tests.chaos import drift_world as world
-from tests.chaos.wire import ACCESS, connected
-from tests.integration import recovery_case
-from tests.integration.as_user import call
-from tests.integration.drift_case import EVERYTHING, exported, not_in_order, run, updated
+from tests.helpers import recovery_case
+from tests.helpers.as_user import call
+from tests.helpers.drift_case import EVERYTHING, exported, not_in_order, run, updated
+from tests.helpers.wire import ACCESS, connected
+from tests.helpers.worker import run_task
+from tests.integration.chaos import drift_world as world
 from tests.integration.test_apply import _own_folder, cluster
 from tests.integration.test_ha_placement import HOME, NAS, VM, under_ha
-from tests.integration.worker import run_task
 
 __all__ = ["_own_folder"]
 LICENCE = {"name": "licence", "guests": [100], "nodes": ["pve1"], "strict": True}

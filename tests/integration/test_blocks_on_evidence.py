@@ -10,14 +10,14 @@ from typing import Any
 import pytest
 
 from pve_lab.pve.pvestatd import Pvestatd
-from tests.agreement.case import Case
-from tests.agreement.run import run
-from tests.chaos.healthy import SETUPS, HealthyUpgrade
-from tests.chaos.wire import connected, scratch
-from tests.conformance.client import Lab
-from tests.integration.by_token import fails, sh, succeeds, task
+from tests.helpers.by_token import fails, sh, succeeds, task
+from tests.helpers.client import Lab
+from tests.helpers.upgrade_job import Job
+from tests.helpers.wire import connected, scratch
+from tests.integration.chaos.healthy import SETUPS, HealthyUpgrade
+from tests.integration.predictions.case import Case
+from tests.integration.predictions.run import run
 from tests.integration.test_ordinary_clusters import NFS, RBD, ZFS, cluster, start
-from tests.integration.upgrade_job import Job
 
 FILES = {"type": "dir", "path": "/srv/files", "content": "images", "size": "1T"}
 LVM = {"type": "lvm", "vgname": "vg", "size": "1T"}

@@ -5,7 +5,6 @@
 from __future__ import annotations
 
 import json
-from pathlib import Path
 
 import pytest
 
@@ -18,13 +17,14 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import
     serialize_snapshot,
 )
 from pve_lab.snapshot import document
-from tests.conformance.client import Lab
-from tests.integration.as_user import call
-from tests.integration.inprocess import LabSession
-from tests.integration.lab_host import LabHost
+from tests.helpers.as_user import call
+from tests.helpers.client import Lab
+from tests.helpers.inprocess import LabSession
+from tests.helpers.lab_host import LabHost
+from tools.area import CHECKOUT
 
 pytestmark = pytest.mark.main_path
-RECORDED = Path(__file__).parents[1] / "conformance/ceph"
+RECORDED = CHECKOUT / "tests/lab/conformance/ceph"
 MUTED = {"POOL_APP_NOT_ENABLED": {"muted": True}}
 STATES = {
     "healthy": {},

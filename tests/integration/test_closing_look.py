@@ -4,9 +4,9 @@
 
 import pytest
 
-from tests.integration.drift_case import run
-from tests.integration.inprocess import Killed
-from tests.integration.recovery_case import alive
+from tests.helpers.drift_case import run
+from tests.helpers.inprocess import Killed
+from tests.helpers.recovery_case import alive
 from tests.integration.test_upgrade_steps import VM, job, places, start
 
 __all__ = ["start"]

@@ -12,9 +12,9 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import deserialize_snapshot
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import PARTS, ClusterState
-from tests.bench.adhoc import Cost, call
-from tests.integration.clusters import STORAGES
-from tests.integration.harness import Lab, running_lab
+from tests.helpers.adhoc import Cost, call
+from tests.helpers.clusters import STORAGES
+from tests.helpers.harness import Lab, running_lab
 
 CLUSTER_REQUESTS = 22
 """For everything, on releases with HA rules: the resources, and 19 others."""

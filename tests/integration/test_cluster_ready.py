@@ -11,8 +11,8 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked, Invalid, TimedOut
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.ready import from_options, run
-from tests.conformance.client import Lab
-from tests.integration.inprocess import LabSession
+from tests.helpers.client import Lab
+from tests.helpers.inprocess import LabSession
 from tests.integration.replicas import control
 from tests.integration.test_node_maintenance import run_on
 

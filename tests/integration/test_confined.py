@@ -13,7 +13,7 @@ import pytest
 
 from pve_lab.__main__ import main
 from pve_lab.node_hosts import write
-from tests.integration.harness import HERE, play, running_lab
+from tests.helpers.harness import INTEGRATION, play, running_lab
 
 
 @pytest.fixture
@@ -43,7 +43,7 @@ def lab():
 
 def test_a_rehearsal_lists_what_it_has_not_tried(mine, tmp_path, capfd) -> None:
     report = tmp_path / "report.json"
-    playbook = ["ansible-playbook", str(HERE / "playbooks/confined.yml"), "-e", f"mine={mine}"]
+    playbook = ["ansible-playbook", str(INTEGRATION / "playbooks/confined.yml"), "-e", f"mine={mine}"]
     code = main(["rehearse", "--cluster=small", f"--report={report}", "--", *playbook])
     printed = "".join(capfd.readouterr())
     assert code == 0, printed

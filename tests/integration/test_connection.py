@@ -14,8 +14,8 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.api import connection
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Invalid, NotFound
 from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
-from tests.bench.adhoc import call
-from tests.integration.harness import running_lab
+from tests.helpers.adhoc import call
+from tests.helpers.harness import running_lab
 
 
 def test_a_url_and_a_list_in_the_environment() -> None:

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.integration.harness import running_lab
+from tests.helpers.harness import running_lab
 from tools.area import CHECKOUT
 from tools.tree import sync
 
@@ -84,7 +84,7 @@ def test_an_exchange_is_recorded_and_replayed(checkout: Path) -> None:
         run(checkout, *command.split(), **lab.environment)
     ((name, scene),) = examples(text)
     append(checkout / name.replace("*", "contributed"), scene)
-    run(checkout, "-m", "pytest", "tests/conformance/test_recorded.py", "-k", "contributed")
+    run(checkout, "-m", "pytest", "tests/lab/conformance/test_recorded.py", "-k", "contributed")
 
 
 def test_the_tables_of_storage_types_are_where_the_page_says() -> None:

@@ -15,9 +15,9 @@ from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible_collections.pve.mobility.plugins.module_utils import surface
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from ansible_collections.pve.mobility.plugins.modules import migrate
-from tests.conformance.client import Lab
-from tests.integration.clusters import cluster
-from tests.integration.inprocess import LabSession, reading
+from tests.helpers.client import Lab
+from tests.helpers.clusters import cluster
+from tests.helpers.inprocess import LabSession, reading
 from tools.area import CHECKOUT, TREE
 
 ACTION = 2

@@ -10,14 +10,14 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked, Conflict, TaskFailed
 from ansible_collections.pve.mobility.plugins.plugin_utils.reports.maintenance import drained, of_nodes
-from tests.chaos.wire import connected
+from tests.helpers.drain_case import drain, moves, running, session, where
+from tests.helpers.drift_case import run
+from tests.helpers.inprocess import Killed
+from tests.helpers.upgrade_job import Job
+from tests.helpers.wire import connected
 from tests.integration.advice import paste, printed, typed_what_the_census_says
-from tests.integration.drain_case import drain, moves, running, session, where
-from tests.integration.drift_case import run
-from tests.integration.inprocess import Killed
 from tests.integration.test_apply import _own_folder, cluster
 from tests.integration.test_live_moves import BUSY, Lines, migrate
-from tests.integration.upgrade_job import Job
 
 __all__ = ["_own_folder", "typed_what_the_census_says"]
 NAS = {"nas": {"type": "nfs", "server": "10.0.0.5", "export": "/pve", "content": "images"}}

@@ -6,10 +6,10 @@ import re
 
 import pytest
 
-from tests.integration.by_token import succeeds, task
+from tests.helpers.by_token import succeeds, task
+from tests.helpers.upgrade_job import outdated
 from tests.integration.test_closing_look import after_first_arrival, crash
 from tests.integration.test_upgrade_steps import CLUSTER, VM, job, places, start
-from tests.integration.upgrade_job import outdated
 
 __all__ = ["start"]
 CRASH = {"task": "qmigrate", "effect": "crash"}

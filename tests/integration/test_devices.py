@@ -4,9 +4,9 @@
 
 import pytest
 
-from tests.integration.as_user import call
-from tests.integration.recovery_case import STORAGES, alive, kill, recover, running
-from tests.integration.worker import run_task
+from tests.helpers.as_user import call
+from tests.helpers.recovery_case import STORAGES, alive, kill, recover, running
+from tests.helpers.worker import run_task
 
 DEVICE = {"path": "0000:41:00.4", "id": "10de:25b6"}
 GPU = {"pci": {"gpu": {"live-migration-capable": 1, "pve1": [DEVICE, DEVICE | {"path": "0000:41:00.5"}]}}}

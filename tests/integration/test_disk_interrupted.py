@@ -18,9 +18,9 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.move.attach
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import move_disk
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.request import DiskRequest
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
-from tests.conformance.client import Lab
-from tests.integration.disk_kill import SCENARIO, broken_off, run
-from tests.integration.inprocess import Killed, LabSession, together
+from tests.helpers.client import Lab
+from tests.helpers.disk_kill import SCENARIO, broken_off, run
+from tests.helpers.inprocess import Killed, LabSession, together
 
 KILLS = 200
 

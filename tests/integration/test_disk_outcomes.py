@@ -16,8 +16,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.storage imp
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.move_disk import run
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.request import DiskRequest
 from ansible_collections.pve.mobility.plugins.module_utils.planning.storage.storage_drain import DrainOptions
-from tests.conformance.client import Lab
-from tests.integration.inprocess import LabSession, reading
+from tests.helpers.client import Lab
+from tests.helpers.inprocess import LabSession, reading
 
 STORAGES: dict[str, Any] = {
     "dir": {"type": "dir", "path": "/srv/dir", "content": "images,rootdir"},

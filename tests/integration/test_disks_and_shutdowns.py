@@ -6,9 +6,9 @@ import contextlib
 
 import pytest
 
-from tests.conformance.client import Lab
-from tests.integration.by_token import succeeds, task
-from tests.integration.inprocess import Killed, LabSession
+from tests.helpers.by_token import succeeds, task
+from tests.helpers.client import Lab
+from tests.helpers.inprocess import Killed, LabSession
 
 ZFS = {"type": "zfspool", "pool": "tank", "content": "images,rootdir", "size": "1T"}
 STORAGES = {

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.integration.examples import Reader, missing, pieces
+from tests.helpers.examples import Reader, missing, pieces
 from tools.area import CHECKOUT
 from tools.tree import sync
 
@@ -17,8 +17,8 @@ pytestmark = pytest.mark.own_lab
 PAGES = [*sorted((CHECKOUT / "docs" / "docsite" / "rst").glob("*.rst")), CHECKOUT / "README.md"]
 LANGUAGES = {"yaml", "console", "text", "bash"}
 ELSEWHERE = {
-    "automation": CHECKOUT / "tests/package/test_scale.py",
-    "README": CHECKOUT / "tests/package/test_readme.py",
+    "automation": CHECKOUT / "tests/system/package/test_scale.py",
+    "README": CHECKOUT / "tests/system/package/test_readme.py",
 }
 """Pages whose examples need more than one lab or a new checkout, and the test that runs them."""
 WITH_EXAMPLES = [

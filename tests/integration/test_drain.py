@@ -23,10 +23,10 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import Report
 from pve_lab.pve.pvestatd import Pvestatd
 from tests.bench.drain import cluster as mixed_cluster
-from tests.conformance.client import Lab
-from tests.integration.as_user import call
-from tests.integration.drain_case import CLUSTER, MOVED, drain, moves, running, session, start, where
-from tests.integration.inprocess import Killed, together
+from tests.helpers.as_user import call
+from tests.helpers.client import Lab
+from tests.helpers.drain_case import CLUSTER, MOVED, drain, moves, running, session, start, where
+from tests.helpers.inprocess import Killed, together
 
 GPU = {"node": "pve1", "name": "gpu", "memory": "4G", "disk": "ceph:8G", "hostpci0": "0000:41:00.0", "shutdown": "20s"}
 NODES = {**CLUSTER["nodes"], "pve1": {"pci": ["0000:41:00.0"]}}

@@ -10,8 +10,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.drain
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.request import from_options
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import Report
 from pve_lab.guests.migrate.qemu import check_ssh
-from tests.conformance.client import Lab
-from tests.integration.inprocess import LabSession, reading
+from tests.helpers.client import Lab
+from tests.helpers.inprocess import LabSession, reading
 
 
 class Estimates(Report):

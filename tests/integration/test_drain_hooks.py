@@ -7,11 +7,11 @@ from __future__ import annotations
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.privileges import FEATURES, needs_of
-from tests.integration.as_user import call, grant
-from tests.integration.drain_case import drain, moves, session, start, where
-from tests.integration.inprocess import Killed
+from tests.helpers.as_user import call, grant
+from tests.helpers.drain_case import drain, moves, session, start, where
+from tests.helpers.inprocess import Killed
+from tests.helpers.upgrade_job import records
 from tests.integration.test_drain import GPU, NODES
-from tests.integration.upgrade_job import records
 
 VM = {"node": "pve1", "memory": "4G", "disk": "ceph:8G"}
 

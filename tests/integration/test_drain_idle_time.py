@@ -4,9 +4,9 @@
 
 import pytest
 
-from tests.conformance.client import Lab
-from tests.integration.as_user import call
-from tests.integration.drain_case import drain, moves, running, where
+from tests.helpers.as_user import call
+from tests.helpers.client import Lab
+from tests.helpers.drain_case import drain, moves, running, where
 
 SMALL = {"node": "pve1", "memory": "256M", "disk": "shared:1G"}
 

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.integration.drain_kill import broken_off
+from tests.helpers.drain_kill import broken_off
 
 KILLS = 100
 

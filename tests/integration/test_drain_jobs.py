@@ -16,8 +16,8 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.model.records.record import current_records
 from ansible_collections.pve.mobility.plugins.module_utils.work.owner import _is_gone
-from tests.integration.drain_case import CLUSTER
-from tests.integration.harness import HUNG, running_lab
+from tests.helpers.drain_case import CLUSTER
+from tests.helpers.harness import HUNG, running_lab
 from tests.integration.test_drain import GPU, NODES
 
 VM = {"node": "pve1", "memory": "1G", "disk": "ceph:8G"}

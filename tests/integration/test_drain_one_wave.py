@@ -5,9 +5,9 @@
 import pytest
 
 from tests.bench.maintenance import cluster, mean_seconds
-from tests.conformance.client import Lab
-from tests.integration.as_user import call
-from tests.integration.drain_case import drain, moves, running, where
+from tests.helpers.as_user import call
+from tests.helpers.client import Lab
+from tests.helpers.drain_case import drain, moves, running, where
 from tests.integration.test_deaths import CRASH
 
 

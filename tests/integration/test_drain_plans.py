@@ -10,9 +10,9 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Conflict
 from pve_lab.api.certificates import CA
-from tests.conformance.client import Lab
-from tests.integration.drain_case import drain, running, session, where
-from tests.integration.inprocess import Killed
+from tests.helpers.client import Lab
+from tests.helpers.drain_case import drain, running, session, where
+from tests.helpers.inprocess import Killed
 from tests.integration.test_drain import with_gpu
 
 

@@ -5,9 +5,9 @@
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked
-from tests.conformance.client import Lab
-from tests.integration.drain_case import drain
-from tests.integration.harness import play, running_lab
+from tests.helpers.client import Lab
+from tests.helpers.drain_case import drain
+from tests.helpers.harness import play, running_lab
 
 CLUSTER = {
     "nodes": ["pve1", "pve2", "pve3"],

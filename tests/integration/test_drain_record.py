@@ -20,14 +20,14 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.poli
 from ansible_collections.pve.mobility.plugins.module_utils.work.owner import NotOwner
 from ansible_collections.pve.mobility.plugins.module_utils.work.record import Records
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.printer import Terminal
-from tests.agreement.session import snapshot
-from tests.chaos.wire import connected, scratch
+from tests.helpers.as_user import call
+from tests.helpers.drain_case import drain, moves, running, session, start, where
+from tests.helpers.inprocess import Killed
+from tests.helpers.session import snapshot
+from tests.helpers.upgrade_job import Job, outdated
+from tests.helpers.wire import connected, scratch
 from tests.integration import test_import_vm as imports
-from tests.integration.as_user import call
-from tests.integration.drain_case import drain, moves, running, session, start, where
-from tests.integration.inprocess import Killed
 from tests.integration.test_drain import GPU, NODES
-from tests.integration.upgrade_job import Job, outdated
 from tests.releases.stored import unpack
 
 VM = {"node": "pve1", "memory": "4G", "disk": "ceph:8G"}

@@ -19,8 +19,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.dra
 from ansible_collections.pve.mobility.plugins.module_utils.planning.storage.storage_drain import DrainOptions
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import Report, Row
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal import progress
-from tests.conformance.client import Lab
-from tests.integration.inprocess import Killed, LabSession, reading, together
+from tests.helpers.client import Lab
+from tests.helpers.inprocess import Killed, LabSession, reading, together
 from tests.integration.replicas import control
 
 CLUSTER: dict[str, Any] = {

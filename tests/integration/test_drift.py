@@ -17,13 +17,13 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import snapshot_ids
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
-from tests.chaos import drift_world as world
-from tests.chaos.judge import running
-from tests.conformance.client import Lab
-from tests.integration.as_user import call, grant
-from tests.integration.drift_case import EVERYTHING, exported, not_in_order, run
-from tests.integration.harness import play, running_lab, webhook
-from tests.integration.inprocess import Killed
+from tests.helpers.as_user import call, grant
+from tests.helpers.client import Lab
+from tests.helpers.drift_case import EVERYTHING, exported, not_in_order, run
+from tests.helpers.harness import play, running_lab, webhook
+from tests.helpers.inprocess import Killed
+from tests.integration.chaos import drift_world as world
+from tests.integration.chaos.judge import running
 
 HOSTILE = '{{ lookup("pipe", "echo evaluated") }} <b>ü'
 CLUSTER = {

@@ -10,14 +10,14 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.checks import effects
 from ansible_collections.pve.mobility.plugins.module_utils.checks.finding import block
 from ansible_collections.pve.mobility.plugins.plugin_utils.inventory_shell import InventoryShell
-from tests.chaos import drift_world as world
-from tests.chaos.two_clusters import TwoClusters, shipped
-from tests.chaos.wire import ACCESS, connected
-from tests.integration import recovery_case
-from tests.integration.drift_case import EVERYTHING
-from tests.integration.lab_host import LabHost
+from tests.helpers import recovery_case
+from tests.helpers.drift_case import EVERYTHING
+from tests.helpers.lab_host import LabHost
+from tests.helpers.two_clusters import TwoClusters, shipped
+from tests.helpers.wire import ACCESS, connected
+from tests.helpers.worker import run_task
+from tests.integration.chaos import drift_world as world
 from tests.integration.test_apply import COPIED, VM, ZFS, _own_folder, cluster
-from tests.integration.worker import run_task
 
 __all__ = ["_own_folder"]
 PAIR = ["pve1", "pve2"]

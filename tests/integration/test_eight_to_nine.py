@@ -11,11 +11,11 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked, TimedOut
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node import ready
+from tests.helpers.inprocess import LabSession
+from tests.helpers.lab_host import LabHost
+from tests.helpers.upgrade_job import Job, outdated
 from tests.integration import test_node_packages as single
 from tests.integration import test_upgrade_steps as steps
-from tests.integration.inprocess import LabSession
-from tests.integration.lab_host import LabHost
-from tests.integration.upgrade_job import Job, outdated
 
 start = steps.start
 VM = {"node": "pve1", "memory": "1G", "disk": "shared:2G"}

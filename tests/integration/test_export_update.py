@@ -14,10 +14,10 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.drift.change
     describe_changes as listed_changes,
 )
 from ansible_collections.pve.mobility.plugins.plugin_utils.wanted import refuse_repeated
-from tests.chaos import drift_world as world
-from tests.integration import recovery_case
-from tests.integration.drift_case import Loader, not_in_order, run, updated
-from tests.integration.lab_host import LabHost
+from tests.helpers import recovery_case
+from tests.helpers.drift_case import Loader, not_in_order, run, updated
+from tests.helpers.lab_host import LabHost
+from tests.integration.chaos import drift_world as world
 from tests.integration.test_apply import COPIED, VM, ZFS, cluster
 
 OWN = """\

@@ -13,9 +13,9 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Inv
 from ansible_collections.pve.mobility.plugins.module_utils.execution.failover import info as failover_info
 from ansible_collections.pve.mobility.plugins.module_utils.execution.replication import info as replication_info
 from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.read import read_guests
-from tests.conformance.client import Lab
-from tests.integration.by_token import token_for
-from tests.integration.inprocess import LabSession, reading
+from tests.helpers.by_token import token_for
+from tests.helpers.client import Lab
+from tests.helpers.inprocess import LabSession, reading
 from tests.integration.replicas import control
 
 ZFS = {"storage": "tank", "size": "4G", "used": "1G"}

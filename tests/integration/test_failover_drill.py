@@ -14,10 +14,10 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Invalid, MobilityError
 from ansible_collections.pve.mobility.plugins.module_utils.execution.failover.drill import DrillRequest, run
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
-from tests.conformance.client import Lab
-from tests.integration.as_user import call
-from tests.integration.drill_kill import drill, everything, killed, steps
-from tests.integration.inprocess import Killed, LabSession
+from tests.helpers.as_user import call
+from tests.helpers.client import Lab
+from tests.helpers.drill_kill import drill, everything, killed, steps
+from tests.helpers.inprocess import Killed, LabSession
 
 DISK = {"storage": "tank", "size": "4G", "used": "200M"}
 VM = {"node": "pve1", "memory": "1G", "disk": DISK, "replicate": ["pve2"], "agent": 1, "net": "vmbr0"}

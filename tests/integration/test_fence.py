@@ -13,10 +13,10 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Inv
 from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
 from ansible_collections.pve.mobility.plugins.module_utils.execution.recovery import request, run
 from pve_lab import node_hosts
-from tests.chaos.wire import ACCESS, connected
-from tests.integration.harness import play, running_lab
-from tests.integration.lab_host import LabHost
-from tests.integration.recovery_case import alive, document, kill, running, vm
+from tests.helpers.harness import play, running_lab
+from tests.helpers.lab_host import LabHost
+from tests.helpers.recovery_case import alive, document, kill, running, vm
+from tests.helpers.wire import ACCESS, connected
 
 SHARED = {"disks": {"scsi0": "nas:8G"}, "replicate": []}
 GUESTS = {100: vm(**SHARED), 200: vm(node="pve2", **SHARED)}

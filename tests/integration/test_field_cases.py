@@ -6,10 +6,10 @@ import re
 
 import pytest
 
-from tests.chaos.wire import scratch
+from tests.helpers.by_token import fails, succeeds
+from tests.helpers.wire import scratch
 from tests.integration import field_cases as cases
 from tests.integration.advice import paste, typed_what_the_census_says, works
-from tests.integration.by_token import fails, succeeds
 from tests.integration.replicas import control
 from tests.integration.test_ordinary_clusters import RBD, ZFS, start
 

@@ -6,9 +6,9 @@ from __future__ import annotations
 
 import pytest
 
-from tests.chaos.two_clusters import TwoClusters, shipped
-from tests.conformance.client import Lab
-from tests.integration.by_token import sh, succeeds, task
+from tests.helpers.by_token import sh, succeeds, task
+from tests.helpers.client import Lab
+from tests.helpers.two_clusters import TwoClusters, shipped
 from tests.integration.test_upgrade_ways import upgrade
 
 SANOID = "autosnap_2026-11-01_00:00:00_monthly"

@@ -10,10 +10,10 @@ from functools import partial
 import pytest
 
 from pve_lab.pve.pvestatd import guest_memory
-from tests.chaos.wire import ACCESS, connected, scratch
-from tests.conformance.client import Lab
-from tests.integration.inprocess import together
-from tests.integration.worker import run_task
+from tests.helpers.client import Lab
+from tests.helpers.inprocess import together
+from tests.helpers.wire import ACCESS, connected, scratch
+from tests.helpers.worker import run_task
 
 GIB = 2**30
 SOURCES, TARGETS = ["pve1", "pve2", "pve3", "pve4"], ["pve5", "pve6", "pve7", "pve8"]

@@ -8,8 +8,8 @@ import pytest
 
 from pve_lab.control import execute
 from pve_lab.pve.daemons import daemon_restart
-from tests.integration.as_user import call
-from tests.integration.recovery_case import alive, bring_back, dead, kill, recover, running, vm
+from tests.helpers.as_user import call
+from tests.helpers.recovery_case import alive, bring_back, dead, kill, recover, running, vm
 
 TWO = {"nodes": ["pve1", "pve2"]}
 

@@ -12,12 +12,12 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight im
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.plan import drain_lines
 from tests.bench.downtime import run
 from tests.bench.least_outage import downtimes
-from tests.chaos import full
-from tests.chaos.wire import connected, scratch
-from tests.conformance.client import Lab
-from tests.integration.by_token import succeeds, task
-from tests.integration.inprocess import Killed
-from tests.integration.upgrade_job import Job, killed_when_the_node_takes_over, outdated
+from tests.helpers.by_token import succeeds, task
+from tests.helpers.client import Lab
+from tests.helpers.inprocess import Killed
+from tests.helpers.upgrade_job import Job, killed_when_the_node_takes_over, outdated
+from tests.helpers.wire import connected, scratch
+from tests.integration.chaos import full
 from tests.integration.ways_case import OTHER_VENDOR, STORAGES, start, tasks
 
 TOKEN = {"features": ["everyday", "ha"]}

@@ -7,11 +7,11 @@ import re
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import drain_storage
-from tests.chaos.wire import connected, scratch
-from tests.conformance.client import Lab
-from tests.integration.by_token import fails, succeeds, task
-from tests.integration.inprocess import Killed, LabSession, reading
-from tests.integration.upgrade_job import Job
+from tests.helpers.by_token import fails, succeeds, task
+from tests.helpers.client import Lab
+from tests.helpers.inprocess import Killed, LabSession, reading
+from tests.helpers.upgrade_job import Job
+from tests.helpers.wire import connected, scratch
 
 BOTH = {"content": "images,rootdir", "size": "1T"}
 STORAGES = {

@@ -6,8 +6,8 @@ from __future__ import annotations
 
 import yaml
 
-from tests.chaos import drift_world as world
-from tests.integration.drift_case import exported, not_in_order, run, updated
+from tests.helpers.drift_case import exported, not_in_order, run, updated
+from tests.integration.chaos import drift_world as world
 from tests.integration.test_apply import _own_folder, applied, cluster, steps
 
 __all__ = ["_own_folder"]

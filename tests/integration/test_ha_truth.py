@@ -7,8 +7,8 @@ from __future__ import annotations
 from concurrent.futures import ThreadPoolExecutor
 
 from tests.bench.cluster import many_under_ha
-from tests.integration.harness import running_lab
-from tests.integration.truth import move
+from tests.helpers.harness import running_lab
+from tests.helpers.truth import move
 
 GUESTS = 40
 IDLE = range(1035, 1040)

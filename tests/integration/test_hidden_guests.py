@@ -5,8 +5,8 @@
 import pytest
 
 from ansible_collections.pve.mobility.plugins.plugin_utils.reports.maintenance import write_drain
-from tests.integration.as_user import call
-from tests.integration.recovery_case import alive, vm
+from tests.helpers.as_user import call
+from tests.helpers.recovery_case import alive, vm
 
 SHARED = {"disks": {"scsi0": "nas:8G"}, "replicate": []}
 USERS = {

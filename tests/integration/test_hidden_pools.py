@@ -6,9 +6,9 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.privileges import FEATURES
 from ansible_collections.pve.mobility.plugins.module_utils.planning.access import AccessScope, least_grants
-from tests.chaos.tokens import RULES
-from tests.conformance.client import Lab
-from tests.integration.as_user import ACCOUNT, call, grant
+from tests.helpers.as_user import ACCOUNT, call, grant
+from tests.helpers.client import Lab
+from tests.integration.chaos.tokens import RULES
 from tests.integration.test_apply import VM, cluster
 from tests.integration.test_new_storage_id import token
 

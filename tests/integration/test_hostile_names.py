@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
-from tests.conformance.client import Lab
-from tests.integration.as_user import call
-from tests.integration.privilege_cases import CLUSTER
+from tests.helpers.as_user import call
+from tests.helpers.client import Lab
+from tests.helpers.privilege_cases import CLUSTER
 
 EVIL = ["../../x", "", "a/b", "$HOME", "x\ny", '100-0"} or vector(1) #', "{{ 1 }}"]
 

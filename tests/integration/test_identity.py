@@ -9,15 +9,15 @@ import yaml
 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.recovery.shell import ClusterShell
 from pve_lab.control import execute
-from tests.chaos import drift_world as world
-from tests.chaos.wire import connected, scratch
-from tests.integration import recovery_case
-from tests.integration.as_user import call, grant
-from tests.integration.drift_case import exported, not_in_order, run, updated
+from tests.helpers import recovery_case
+from tests.helpers.as_user import call, grant
+from tests.helpers.drift_case import exported, not_in_order, run, updated
+from tests.helpers.upgrade_job import Job
+from tests.helpers.wire import connected, scratch
+from tests.integration.chaos import drift_world as world
 from tests.integration.test_apply import _own_folder, applied, cluster
 from tests.integration.test_between_features import LICENCE, rename
 from tests.integration.test_ha_placement import NAS
-from tests.integration.upgrade_job import Job
 
 __all__ = ["_own_folder"]
 VM = {"node": "pve1", "memory": "1G", "disk": "nas:1G", "agent": 1}

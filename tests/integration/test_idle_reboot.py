@@ -10,10 +10,10 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blo
 from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.ready import from_options, run
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.restart import require_idle
-from tests.chaos.wire import connected, scratch
-from tests.conformance.client import Lab
-from tests.integration.inprocess import LabSession
-from tests.integration.upgrade_job import Job, outdated
+from tests.helpers.client import Lab
+from tests.helpers.inprocess import LabSession
+from tests.helpers.upgrade_job import Job, outdated
+from tests.helpers.wire import connected, scratch
 
 NAS = {"type": "nfs", "server": "10.0.0.9", "export": "/a", "content": "images"}
 

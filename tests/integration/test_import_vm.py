@@ -21,10 +21,10 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.imports.req
 from ansible_collections.pve.mobility.plugins.module_utils.execution.imports.wave import import_wave
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from ansible_collections.pve.mobility.plugins.module_utils.work.stores import PoolStore
-from tests.conformance.client import Lab
-from tests.integration.as_user import call
-from tests.integration.drill_kill import everything
-from tests.integration.inprocess import Killed, LabSession, LineHost, reading, together
+from tests.helpers.as_user import call
+from tests.helpers.client import Lab
+from tests.helpers.drill_kill import everything
+from tests.helpers.inprocess import Killed, LabSession, LineHost, reading, together
 
 CLUSTER = yaml.safe_load((Path(pve_lab.__file__).parent / "clusters" / "vmware.yml").read_text(encoding="utf-8"))
 DEFAULTS = {name: row.get("default") for name, row in ONE_IMPORT.items()}

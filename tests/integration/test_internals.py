@@ -4,7 +4,7 @@
 
 import pytest
 
-from tests.integration.harness import play, running_lab
+from tests.helpers.harness import play, running_lab
 
 RENAMED = {
     "ValidationResult has no _no_log_values": """

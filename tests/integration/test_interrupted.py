@@ -15,9 +15,9 @@ from unittest import mock
 
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal import printer
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.printer import Terminal, sentence
-from tests.integration import drift_case, recovery_case
-from tests.integration.clusters import cluster
-from tests.integration.harness import HUNG, Lab, controller, running_lab
+from tests.helpers import drift_case, recovery_case
+from tests.helpers.clusters import cluster
+from tests.helpers.harness import HUNG, Lab, controller, running_lab
 
 
 def interrupted(lab: Lab, folder: Path, when: str, *command: str) -> str:

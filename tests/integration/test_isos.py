@@ -10,9 +10,9 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Mob
 from ansible_collections.pve.mobility.plugins.module_utils.model.moves.discs import parse_tray_locks
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import Report
 from ansible_collections.pve.mobility.plugins.plugin_utils.reports.maintenance import write_drain
-from tests.integration import by_token
-from tests.integration.by_token import succeeds, task
-from tests.integration.drain_case import drain, session
+from tests.helpers import by_token
+from tests.helpers.by_token import succeeds, task
+from tests.helpers.drain_case import drain, session
 from tests.integration.test_upgrade_ways import upgrade
 from tests.integration.ways_case import DISC, WITH_DISC, hardware, start
 

@@ -4,13 +4,13 @@
 
 import pytest
 
-from tests.chaos.wire import connected
-from tests.integration.as_user import call
-from tests.integration.recovery_case import recover, running, vm
+from tests.helpers.as_user import call
+from tests.helpers.recovery_case import recover, running, vm
+from tests.helpers.upgrade_job import Job
+from tests.helpers.wire import connected
+from tests.helpers.worker import run_task
 from tests.integration.test_placement import _own_folder, nodes_of, spread  # noqa: F401
 from tests.integration.test_recover_datasets import back
-from tests.integration.upgrade_job import Job
-from tests.integration.worker import run_task
 
 HOME = {"placement": [{"guests": {"tags": ["terraform"]}, "keep": "home"}]}
 WARNING = "tagged for Terraform or OpenTofu"

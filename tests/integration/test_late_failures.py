@@ -9,12 +9,13 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins import modules
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.privileges import REMOTE_USES, USES, needs_of
-from tests.chaos.two_clusters import MAPS, TwoClusters, shipped
-from tests.chaos.wire import connected, scratch
-from tests.integration import recovery_case, test_import_vm, test_offsite_site_restore
-from tests.integration.drift_case import EVERYTHING, exported, run
+from tests.helpers import recovery_case
+from tests.helpers.drift_case import EVERYTHING, exported, run
+from tests.helpers.two_clusters import MAPS, TwoClusters, shipped
+from tests.helpers.upgrade_job import Job
+from tests.helpers.wire import connected, scratch
+from tests.integration import test_import_vm, test_offsite_site_restore
 from tests.integration.test_closing_look import crash, io_error, when_started
-from tests.integration.upgrade_job import Job
 
 VMS = {vmid: {"node": "pve1", "memory": "4G", "disk": "nas:2G"} for vmid in (100, 101)}
 NEED_NONE = {

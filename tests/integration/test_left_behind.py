@@ -18,9 +18,9 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.records.left_be
 from ansible_collections.pve.mobility.plugins.module_utils.model.records.record import RecordFlag, WorkRecord
 from ansible_collections.pve.mobility.plugins.module_utils.model.zfs.zfs_facts import parse_zfs_facts
 from pve_lab.control import execute
-from tests.integration.inprocess import LabSession, reading
-from tests.integration.lab_host import LabHost
-from tests.integration.recovery_case import DISK, alive, bring_back, datasets, dead, kill, recover, running, vm
+from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.lab_host import LabHost
+from tests.helpers.recovery_case import DISK, alive, bring_back, datasets, dead, kill, recover, running, vm
 
 
 def told(lab, shell=True):

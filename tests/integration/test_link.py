@@ -8,10 +8,10 @@ import re
 
 import pytest
 
-from tests.chaos.wire import connected
-from tests.integration.drift_case import run
+from tests.helpers.drift_case import run
+from tests.helpers.upgrade_job import Job
+from tests.helpers.wire import connected
 from tests.integration.test_apply import _own_folder, cluster
-from tests.integration.upgrade_job import Job
 
 __all__ = ["_own_folder"]
 NAS = {"nas": {"type": "nfs", "server": "10.0.0.5", "export": "/pve", "content": "images"}}

@@ -14,9 +14,9 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.move.migrat
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import MoveRequest
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import Report
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.progress import line
-from tests.conformance.client import Lab
-from tests.integration.drain_case import drain
-from tests.integration.inprocess import LabSession, reading
+from tests.helpers.client import Lab
+from tests.helpers.drain_case import drain
+from tests.helpers.inprocess import LabSession, reading
 
 BUSY = {"memory": "4G", "memory_used": "2G", "dirty_rate": "100G", "working_set": "500M"}
 

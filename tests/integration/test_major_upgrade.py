@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from pve_lab.pve.releases import NEWEST, profile
-from tests.integration.harness import Lab, Outcome, running_lab
+from tests.helpers.harness import Lab, Outcome, running_lab
 from tests.integration.test_rolling_upgrade import upgrade
 
 NODES = ("pve1", "pve2")

@@ -9,9 +9,9 @@ from typing import Any
 
 import pytest
 
-from tests.bench.adhoc import call
-from tests.integration.clusters import VARIABLES, cluster
-from tests.integration.harness import HERE, Lab, Outcome, play, running_lab
+from tests.helpers.adhoc import call
+from tests.helpers.clusters import VARIABLES, cluster
+from tests.helpers.harness import INTEGRATION, Lab, Outcome, play, running_lab
 
 
 @pytest.fixture(scope="module")
@@ -22,7 +22,7 @@ def lab() -> Iterator[Lab]:
 
 
 def run(name: str, lab: Lab, *arguments: str, environment: dict[str, str] | None = None, **variables: Any) -> Outcome:
-    path = HERE / "playbooks" / f"{name}.yml"
+    path = INTEGRATION / "playbooks" / f"{name}.yml"
     return play(path, lab, *arguments, variables={**VARIABLES, **variables}, environment=environment)
 
 

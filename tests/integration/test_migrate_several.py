@@ -15,9 +15,9 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.pl
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Policy
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT, Report, Row
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.progress import line
-from tests.conformance.client import Lab
-from tests.integration.drain_case import moves, session, start, where
-from tests.integration.inprocess import reading
+from tests.helpers.client import Lab
+from tests.helpers.drain_case import moves, session, start, where
+from tests.helpers.inprocess import reading
 
 GUESTS = ["web", "102", "app1", "dns"]
 

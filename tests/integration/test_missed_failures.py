@@ -14,10 +14,10 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.clock import Cloc
 from ansible_collections.pve.mobility.plugins.module_utils.model.replication.jobs import ReplicationJob
 from ansible_collections.pve.mobility.plugins.module_utils.model.replication.replica_failure import explain_failure
 from ansible_collections.pve.mobility.plugins.module_utils.work.claims import Claim, Claims
-from tests.conformance.client import Lab
-from tests.integration.by_token import audit, succeeds, task
-from tests.integration.harness import play, running_lab, webhook
-from tests.integration.recovery_case import alive, bring_back, kill, recover, vm
+from tests.helpers.by_token import audit, succeeds, task
+from tests.helpers.client import Lab
+from tests.helpers.harness import play, running_lab, webhook
+from tests.helpers.recovery_case import alive, bring_back, kill, recover, vm
 
 BOTH = {"content": "images,rootdir", "size": "1T"}
 THIN = {"type": "lvmthin", "vgname": "pve", "thinpool": "data"} | BOTH

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from tests.integration.harness import HERE, Lab, Outcome, play, running_lab
+from tests.helpers.harness import INTEGRATION, Lab, Outcome, play, running_lab
 from tools.area import CHECKOUT
 
 CLUSTER: dict[str, Any] = {
@@ -83,7 +83,7 @@ def lab() -> Iterator[Lab]:
 
 
 def run(name: str, lab: Lab, *arguments: str, **variables: Any) -> Outcome:
-    path = HERE / "playbooks" / f"{name}.yml"
+    path = INTEGRATION / "playbooks" / f"{name}.yml"
     return play(path, lab, *arguments, variables={**VARIABLES, **variables})
 
 

@@ -4,7 +4,7 @@
 
 import pytest
 
-from tests.integration.by_token import fails, succeeds, task
+from tests.helpers.by_token import fails, succeeds, task
 from tests.integration.test_deaths import CRASH, runs
 from tests.integration.test_upgrade_steps import VM, job, places, start
 

@@ -6,11 +6,12 @@ import contextlib
 
 import pytest
 
-from tests.conformance.client import Lab
-from tests.integration import broken_replicas, by_token
+from tests.helpers import by_token
+from tests.helpers.by_token import audit, sh, succeeds, task
+from tests.helpers.client import Lab
+from tests.helpers.recovery_case import alive, bring_back, copies, kill, recover, running, vm
+from tests.integration import broken_replicas
 from tests.integration.broken_replicas import NIGHTLY, STORAGES, ZFS, kept, run_job
-from tests.integration.by_token import audit, sh, succeeds, task
-from tests.integration.recovery_case import alive, bring_back, copies, kill, recover, running, vm
 from tests.unit.remote.test_operator import MOVE, clusters
 
 NAME = "vm-100-disk-0"

@@ -6,8 +6,8 @@ from __future__ import annotations
 
 import pytest
 
-from tests.conformance.client import Lab
-from tests.integration.by_token import fails, succeeds
+from tests.helpers.by_token import fails, succeeds
+from tests.helpers.client import Lab
 
 CLUSTER = {
     "nodes": ["pve1", "pve2", "pve3"],

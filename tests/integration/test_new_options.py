@@ -8,10 +8,10 @@ from typing import Any
 
 import pytest
 
-from tests.bench import adhoc
-from tests.conformance.client import Lab
-from tests.integration.as_user import call
-from tests.integration.harness import running_lab
+from tests.helpers import adhoc
+from tests.helpers.as_user import call
+from tests.helpers.client import Lab
+from tests.helpers.harness import running_lab
 from tests.integration.replicas import declare, jobs
 
 CLUSTER: dict[str, Any] = {

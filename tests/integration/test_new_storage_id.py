@@ -7,10 +7,10 @@ from __future__ import annotations
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.planning.access import AccessScope, least_grants
-from tests.chaos.judge import running
-from tests.conformance.client import Lab
-from tests.integration.as_user import call, grant
-from tests.integration.drift_case import run
+from tests.helpers.as_user import call, grant
+from tests.helpers.client import Lab
+from tests.helpers.drift_case import run
+from tests.integration.chaos.judge import running
 
 ZFS = {"type": "zfspool", "pool": "tank/vm", "size": "1T"}
 CONTAINER = {"node": "pve1", "type": "ct", "disk": "old:1G", "disks": {"mp0": "old:1G", "mp1": "old:1G"}}

@@ -19,8 +19,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
 )
 from ansible_collections.pve.mobility.plugins.module_utils.execution.executor.maintenance import MaintenanceRequest, run
 from pve_lab.control import Control
-from tests.conformance.client import Lab
-from tests.integration.inprocess import LabSession, LineHost
+from tests.helpers.client import Lab
+from tests.helpers.inprocess import LabSession, LineHost
 
 CLUSTER: dict[str, Any] = {
     "nodes": {"pve1": {}, "pve2": {}, "pve3": {}},

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Checks and installations on nodes of the lab. tests/real/test_packages.py has those with the real apt."""
+"""Checks and installations on nodes of the lab. tests/system/programs/test_packages.py has those with the real apt."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
     TimedOut,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.execution.packages.run import PackageRequest, run
-from tests.conformance.client import Lab
-from tests.integration.inprocess import Killed, LabClock, LabSession
-from tests.integration.lab_host import LabHost
+from tests.helpers.client import Lab
+from tests.helpers.inprocess import Killed, LabClock, LabSession
+from tests.helpers.lab_host import LabHost
 
 pytestmark = pytest.mark.main_path
 MINOR = {"release": "9.1", "upgrade": "9.2"}

@@ -12,10 +12,10 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.restart import restart_node
 from pve_lab.node_hosts import write
-from tests.conformance.client import Lab
-from tests.integration.harness import play, running_lab
-from tests.integration.inprocess import LabSession
-from tests.integration.lab_host import LabHost
+from tests.helpers.client import Lab
+from tests.helpers.harness import play, running_lab
+from tests.helpers.inprocess import LabSession
+from tests.helpers.lab_host import LabHost
 
 CLUSTER: dict[str, Any] = {
     "nodes": {"pve1": {}, "pve2": {"boot": "10s"}, "pve3": {}},

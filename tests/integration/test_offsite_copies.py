@@ -14,7 +14,7 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.model.records.offsite import noted_offsite_jobs
 from ansible_collections.pve.mobility.plugins.module_utils.model.records.record import current_records
 from pve_lab.node_hosts import write
-from tests.integration.harness import Lab, Outcome, play, running_lab
+from tests.helpers.harness import Lab, Outcome, play, running_lab
 
 CLUSTER: dict[str, Any] = {
     "name": "office",

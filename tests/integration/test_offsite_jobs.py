@@ -11,8 +11,8 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Invalid
 from ansible_collections.pve.mobility.plugins.module_utils.execution.offsite.jobs import from_options
 from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.read import read_zfs
-from tests.integration.as_user import call
-from tests.integration.offsite_site import OPTIONS, Site
+from tests.helpers.as_user import call
+from tests.helpers.offsite_site import OPTIONS, Site
 
 FIRST = [(104, "create"), (104, "copy")]
 

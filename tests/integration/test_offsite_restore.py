@@ -11,10 +11,10 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Conflict, MobilityError
 from ansible_collections.pve.mobility.plugins.module_utils.execution.offsite import info
-from tests.integration.by_token import run_printed_repair
-from tests.integration.inprocess import Killed
-from tests.integration.offsite_site import Site
-from tests.integration.recovery_case import bring_back, kill
+from tests.helpers.by_token import run_printed_repair
+from tests.helpers.inprocess import Killed
+from tests.helpers.offsite_site import Site
+from tests.helpers.recovery_case import bring_back, kill
 
 
 @pytest.fixture

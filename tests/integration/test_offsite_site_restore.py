@@ -10,9 +10,9 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked
 from ansible_collections.pve.mobility.plugins.module_utils.execution.offsite import info
-from tests.integration.inprocess import Killed
-from tests.integration.offsite_site import Site
-from tests.integration.recovery_case import kill
+from tests.helpers.inprocess import Killed
+from tests.helpers.offsite_site import Site
+from tests.helpers.recovery_case import kill
 from tests.integration.test_offsite_restore import before
 
 DISK = {"storage": "tank", "size": "4G", "used": "1G"}

@@ -8,11 +8,11 @@ import copy
 
 import pytest
 
-from tests.chaos.remote import STORAGES as REMOTE_STORAGES
+from tests.helpers.by_token import sh, succeeds, task
+from tests.helpers.drill_kill import drill
+from tests.helpers.recovery_case import STORAGES, alive, copies, dead, recover, running, vm
 from tests.integration import test_import_vm as imports
-from tests.integration.by_token import sh, succeeds, task
-from tests.integration.drill_kill import drill
-from tests.integration.recovery_case import STORAGES, alive, copies, dead, recover, running, vm
+from tests.integration.chaos.remote import STORAGES as REMOTE_STORAGES
 from tests.unit.remote.test_operator import MOVE, clusters
 
 EITHER_WAY = pytest.mark.parametrize(("bad", "good"), [("pve2", "pve3"), ("pve3", "pve2")])

@@ -19,8 +19,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.drain import
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.options import Options, storage_map
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Pinned, Policy
 from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_move
-from tests.conformance.client import Lab
-from tests.integration.inprocess import LabSession, reading
+from tests.helpers.client import Lab
+from tests.helpers.inprocess import LabSession, reading
 
 ZFS = {"type": "zfspool", "content": "images,rootdir", "sparse": True, "size": "1T"}
 CLUSTER: dict[str, Any] = {

@@ -17,13 +17,13 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.plan
 from ansible_collections.pve.mobility.plugins.module_utils.work.engine import wait
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.plan import upgrade_lines
 from pve_lab.snapshot import document
-from tests.agreement.case import Case
-from tests.agreement.run import run
-from tests.agreement.session import snapshot
-from tests.conformance.client import Lab
-from tests.integration.as_user import call
-from tests.integration.harness import play, running_lab
-from tests.integration.inprocess import LabClock
+from tests.helpers.as_user import call
+from tests.helpers.client import Lab
+from tests.helpers.harness import play, running_lab
+from tests.helpers.inprocess import LabClock
+from tests.helpers.session import snapshot
+from tests.integration.predictions.case import Case
+from tests.integration.predictions.run import run
 
 ZFS = {"type": "zfspool", "pool": "tank", "size": "1T"}
 RBD = {"type": "rbd", "pool": "vms", "content": "images", "size": "1T"}

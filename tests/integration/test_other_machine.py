@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from pve_lab.node_hosts import write
-from tests.integration.harness import HERE, Lab, Outcome, play, running_lab
+from tests.helpers.harness import INTEGRATION, Lab, Outcome, play, running_lab
 
 CLUSTER: dict[str, Any] = {
     "name": "twin",
@@ -76,7 +76,7 @@ def test_an_upgrade_stays_on_its_nodes(twins: tuple[Lab, Lab], tmp_path: Path) -
     assert changed(lab) == changed(twin) == []
 
     here = hosts(lab, tmp_path / "here")
-    hook = {"before": str(HERE / "hooks/moved_address.yml"), "other_machine": stranger["ansible_ssh_executable"]}
+    hook = {"before": str(INTEGRATION / "hooks/moved_address.yml"), "other_machine": stranger["ansible_ssh_executable"]}
     later = upgrade(lab, tmp_path, here, **hook)
     assert later.code != 0
     assert "pve1 is the node pve1 of another cluster" in later, later.text

@@ -8,8 +8,8 @@ import pytest
 
 from pve_lab.control import execute
 from pve_lab.errors import Die
-from tests.integration.as_user import call
-from tests.integration.recovery_case import STORAGES, alive, running
+from tests.helpers.as_user import call
+from tests.helpers.recovery_case import STORAGES, alive, running
 
 VM = {"node": "pve1", "disk": "nas:2G", "memory": "1G"}
 NO_RESUME = {"task": "qmigrate", "phase": "switchover", "effect": {"fail": "resume failed - got timeout"}, "count": 1}

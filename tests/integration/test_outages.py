@@ -15,10 +15,11 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.move.migrat
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import MoveRequest
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import move_disk
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.request import DiskRequest
-from tests.conformance.client import Lab
-from tests.integration import drain_case, drain_kill, replicas, test_drain_storage
-from tests.integration.drain_case import MOVED, drain, where
-from tests.integration.inprocess import LabSession, reading, together, with_reading
+from tests.helpers import drain_case, drain_kill
+from tests.helpers.client import Lab
+from tests.helpers.drain_case import MOVED, drain, where
+from tests.helpers.inprocess import LabSession, reading, together, with_reading
+from tests.integration import replicas, test_drain_storage
 from tests.integration.test_cluster_ready import ready
 from tests.integration.test_node_maintenance import run_on
 

@@ -18,12 +18,12 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.co
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.projection import after_upgrade
 from ansible_collections.pve.mobility.plugins.plugin_utils.reports import lists, page
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.progress import line
-from tests.agreement.session import snapshot
-from tests.conformance.client import Lab
-from tests.integration.as_user import call
-from tests.integration.clusters import STORAGES
-from tests.integration.harness import play, running_lab, webhook
-from tests.integration.inprocess import LabSession
+from tests.helpers.as_user import call
+from tests.helpers.client import Lab
+from tests.helpers.clusters import STORAGES
+from tests.helpers.harness import play, running_lab, webhook
+from tests.helpers.inprocess import LabSession
+from tests.helpers.session import snapshot
 from tools.area import CHECKOUT
 
 CLUSTER = {

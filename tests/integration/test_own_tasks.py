@@ -9,7 +9,7 @@ import json
 import pytest
 
 from pve_lab.node_hosts import write
-from tests.integration.harness import play, running_lab, webhook
+from tests.helpers.harness import play, running_lab, webhook
 from tests.integration.test_rolling_upgrade import CLUSTER, QUICK, upgrade
 
 NOTE = """

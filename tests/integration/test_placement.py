@@ -4,13 +4,13 @@
 
 import pytest
 
-from tests.chaos.wire import connected
-from tests.conformance.client import Lab
+from tests.helpers.as_user import call
+from tests.helpers.client import Lab
+from tests.helpers.recovery_case import STORAGES, dead, recover, running
+from tests.helpers.upgrade_job import Job
+from tests.helpers.wire import connected
+from tests.helpers.worker import run_task
 from tests.integration import test_import_vm as imports
-from tests.integration.as_user import call
-from tests.integration.recovery_case import STORAGES, dead, recover, running
-from tests.integration.upgrade_job import Job
-from tests.integration.worker import run_task
 
 DNS = {"name": "name servers", "guests": {"tags": ["dns"]}, "keep": "apart"}
 

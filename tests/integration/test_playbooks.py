@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.integration.clusters import cluster
-from tests.integration.harness import Lab, play, running_lab, webhook
+from tests.helpers.clusters import cluster
+from tests.helpers.harness import Lab, play, running_lab, webhook
 
 HEADINGS = ("TASK [", "PLAY [", "ok: [", "skipping: [", "changed: [", "included: ", '"msg"')
 """What only Ansible's own output has."""

@@ -11,10 +11,10 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.policy import KEPT, POLICY
 from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.progress import UpgradeChoices
-from tests.chaos.wire import connected
-from tests.integration import recovery_case
-from tests.integration.as_user import call
-from tests.integration.upgrade_job import Job
+from tests.helpers import recovery_case
+from tests.helpers.as_user import call
+from tests.helpers.upgrade_job import Job
+from tests.helpers.wire import connected
 from tests.unit.inputs.test_variables import read
 
 CT, VM, BUSY = 200, 100, 101

@@ -4,12 +4,12 @@
 
 import pytest
 
-from tests.chaos.wire import connected, scratch
-from tests.conformance.client import Cut, Fate
+from tests.helpers.by_token import succeeds, task
+from tests.helpers.client import Cut, Fate
+from tests.helpers.inprocess import Killed
+from tests.helpers.upgrade_job import Job, killed_when_the_node_takes_over, operator_state, records
+from tests.helpers.wire import connected, scratch
 from tests.integration.advice import paste, printed, typed_what_the_census_says, works  # noqa: F401
-from tests.integration.by_token import succeeds, task
-from tests.integration.inprocess import Killed
-from tests.integration.upgrade_job import Job, killed_when_the_node_takes_over, operator_state, records
 from tests.integration.ways_case import (
     DISC,
     OTHER_VENDOR,

@@ -14,7 +14,7 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import PARTS
 from pve_lab.node_hosts import write
-from tests.integration.harness import HERE, Lab, play, running_lab
+from tests.helpers.harness import INTEGRATION, Lab, play, running_lab
 from tools.area import CHECKOUT
 
 TROUBLED = CHECKOUT / "lab" / "pve_lab" / "clusters" / "troubled.yml"
@@ -85,7 +85,7 @@ def lab() -> Iterator[Lab]:
 @pytest.mark.main_path
 def test_moves_drains_and_the_cluster_are_judged(lab: Lab, tmp_path: Path) -> None:
     outcome = play(
-        HERE / "playbooks" / "preflight.yml",
+        INTEGRATION / "playbooks" / "preflight.yml",
         lab,
         variables={
             "folder": str(tmp_path),

@@ -20,8 +20,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.privile
 from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import deserialize_snapshot
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import ClusterState
 from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_cluster
-from tests.integration.as_user import ACCOUNT, Grant, Outcome, call, grant
-from tests.integration.privilege_cases import CLUSTER, Case, cases
+from tests.helpers.as_user import ACCOUNT, Grant, Outcome, call, grant
+from tests.helpers.privilege_cases import CLUSTER, Case, cases
 from tools.area import CHECKOUT
 
 BY_PLAYBOOK = {"preflight", "upgrade_plan", "export"}

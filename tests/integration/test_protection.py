@@ -11,12 +11,12 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.co
 )
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.options import Options
 from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_cluster
-from tests.chaos.wire import connected
-from tests.integration.as_user import call, grant
-from tests.integration.by_token import task
-from tests.integration.inprocess import LabSession, reading
-from tests.integration.recovery_case import alive, running
-from tests.integration.upgrade_job import Job
+from tests.helpers.as_user import call, grant
+from tests.helpers.by_token import task
+from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.recovery_case import alive, running
+from tests.helpers.upgrade_job import Job
+from tests.helpers.wire import connected
 
 VM = {"node": "pve1", "disk": "nas:2G"}
 CT = {**VM, "type": "ct"}

@@ -15,12 +15,12 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import
 )
 from pve_lab.node_hosts import write
 from pve_lab.snapshot import document
-from tests.agreement.session import snapshot
-from tests.conformance.client import Lab
-from tests.integration import by_token, drift_case, recovery_case
-from tests.integration.by_token import fails, session_of, sh, succeeds, task
-from tests.integration.harness import play, running_lab
-from tests.integration.inprocess import reading
+from tests.helpers import by_token, drift_case, recovery_case
+from tests.helpers.by_token import fails, session_of, sh, succeeds, task
+from tests.helpers.client import Lab
+from tests.helpers.harness import play, running_lab
+from tests.helpers.inprocess import reading
+from tests.helpers.session import snapshot
 
 NETWORK = "10.9.0.0/24"
 OWN = "10.9.0.<n>/24"

@@ -15,10 +15,10 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.access impor
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from pve_lab.remote_shell import run_line
 from pve_lab.snapshot import document
-from tests.chaos import drift_world as world
-from tests.conformance.client import Lab
-from tests.integration.as_user import call, grant
-from tests.integration.drift_case import EVERYTHING, run
+from tests.helpers.as_user import call, grant
+from tests.helpers.client import Lab
+from tests.helpers.drift_case import EVERYTHING, run
+from tests.integration.chaos import drift_world as world
 from tests.integration.test_apply import VM, ZFS, _own_folder, cluster
 
 __all__ = ["_own_folder"]

@@ -13,10 +13,10 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.remote.side
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
 from ansible_collections.pve.mobility.plugins.module_utils.work.record import Records
 from ansible_collections.pve.mobility.plugins.module_utils.work.stores import PoolStore
+from tests.helpers.as_user import call
+from tests.helpers.harness import running_lab
+from tests.helpers.upgrade_job import Job, records
 from tests.integration import test_upgrade_steps as steps
-from tests.integration.as_user import call
-from tests.integration.harness import running_lab
-from tests.integration.upgrade_job import Job, records
 
 start = steps.start
 CLUSTER = {"nodes": {"old": {"release": "8.4"}, "new": {"release": "9.2"}}, "roles": {"Copier": ["VM.Replicate"]}}

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.integration.recovery_case import (
+from tests.helpers.recovery_case import (
     DISK,
     alive,
     copies,

@@ -14,8 +14,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blo
 from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.read import read_zfs
 from pve_lab.control import Control, execute
 from pve_lab.pve import receivers
-from tests.integration.as_user import call
-from tests.integration.recovery_case import (
+from tests.helpers.as_user import call
+from tests.helpers.recovery_case import (
     DISK,
     STORAGES,
     alive,

@@ -13,11 +13,10 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution import stat
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.privileges import FEATURES, needs_of
 from ansible_collections.pve.mobility.plugins.plugin_utils.inventory_shell import InventoryShell
 from pve_lab.guests.replication.jobs import jobs
-from tests.chaos.wire import ACCESS, connected
-from tests.integration.as_user import grant
-from tests.integration.inprocess import Killed, LabSession, reading
-from tests.integration.lab_host import LabHost
-from tests.integration.recovery_case import (
+from tests.helpers.as_user import grant
+from tests.helpers.inprocess import Killed, LabSession, reading
+from tests.helpers.lab_host import LabHost
+from tests.helpers.recovery_case import (
     DISK,
     STORAGES,
     alive,
@@ -30,9 +29,10 @@ from tests.integration.recovery_case import (
     running,
     vm,
 )
+from tests.helpers.wire import ACCESS, connected
+from tests.helpers.worker import run_task
 from tests.integration.test_recover_datasets import CONTAINER, FIRST, TWO_DISKS, advice, kept, sh, states, tank
 from tests.integration.test_recover_node import records
-from tests.integration.worker import run_task
 
 NEIGHBOUR = vm(node="pve2", disks={"scsi0": "nas:4G"}, replicate=[], ha=True)
 """With it, pve3 is the emptiest node."""

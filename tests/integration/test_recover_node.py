@@ -12,11 +12,11 @@ from pve_lab.control import execute
 from pve_lab.rehearsal import phrases
 from pve_lab.rehearsal.record import Record
 from pve_lab.snapshot import document
-from tests.conformance.client import Lab
-from tests.integration.as_user import call
-from tests.integration.inprocess import LabSession
-from tests.integration.lab_host import LabHost
-from tests.integration.recovery_case import (
+from tests.helpers.as_user import call
+from tests.helpers.client import Lab
+from tests.helpers.inprocess import LabSession
+from tests.helpers.lab_host import LabHost
+from tests.helpers.recovery_case import (
     DISK,
     STORAGES,
     alive,

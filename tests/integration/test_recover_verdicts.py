@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from tests.integration.recovery_case import (
+from tests.helpers.recovery_case import (
     DISK,
     alive,
     bring_back,

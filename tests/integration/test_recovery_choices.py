@@ -7,7 +7,7 @@ from __future__ import annotations
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.guest import boot
-from tests.integration.recovery_case import alive, bring_back, copies, dead, kill, recover, running, vm
+from tests.helpers.recovery_case import alive, bring_back, copies, dead, kill, recover, running, vm
 
 BIG = vm(node="pve2", memory="56G", memory_used="56G", replicate=[])
 FORGOTTEN = {"last_sync": "90d", "disable": True}

@@ -12,7 +12,7 @@ import pytest
 import yaml
 
 from pve_lab.source import SHIPPED
-from tests.integration.examples import Reader
+from tests.helpers.examples import Reader
 from tools.area import CHECKOUT
 from tools.tree import sync
 

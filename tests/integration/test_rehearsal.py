@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from pve_lab.__main__ import main
-from tests.integration.harness import webhook
+from tests.helpers.harness import webhook
 
 
 @pytest.mark.main_path

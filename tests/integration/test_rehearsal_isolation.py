@@ -21,8 +21,8 @@ import pytest
 from pve_lab.__main__ import main
 from pve_lab.handout import write_inventory
 from tests.bench.peers import BUNDLE, fetch
-from tests.integration.harness import HUNG, Lab, controller, running_lab
-from tests.real import skip_because
+from tests.helpers.harness import HUNG, Lab, controller, running_lab
+from tests.helpers.prerequisites import skip_because
 
 GUESTS = range(200, 208)
 CLUSTER: dict[str, Any] = {

@@ -4,8 +4,8 @@
 
 import pytest
 
-from tests.integration.as_user import call
-from tests.integration.drift_case import exported, run
+from tests.helpers.as_user import call
+from tests.helpers.drift_case import exported, run
 from tests.integration.test_upgrade_steps import VM, job, places, records, start
 
 __all__ = ["start"]

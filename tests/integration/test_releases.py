@@ -6,8 +6,8 @@ from __future__ import annotations
 
 import pytest
 
-from tests.integration.clusters import VARIABLES, cluster
-from tests.integration.harness import HERE, play, running_lab
+from tests.helpers.clusters import VARIABLES, cluster
+from tests.helpers.harness import INTEGRATION, play, running_lab
 
 
 @pytest.mark.parametrize("release", ["8.4", "9.0", "9.1", "9.2", "9.9"])
@@ -17,7 +17,7 @@ def test_every_release(release: str) -> None:
         whole["ha"] = {"settled": True}
     with running_lab(whole) as lab:
         first, *others = (
-            str(HERE / "playbooks" / f"{name}.yml") for name in ("vm_online", "container_restart", "ha_move")
+            str(INTEGRATION / "playbooks" / f"{name}.yml") for name in ("vm_online", "container_restart", "ha_move")
         )
         outcome = play(first, lab, *others, variables=VARIABLES)
         assert outcome.code == 0, outcome.text
@@ -32,5 +32,5 @@ def test_conntrack_needs_a_release_that_knows_it() -> None:
             "words": ["9.0", "8.4"],
             "same_in_check_mode": False,
         }
-        outcome = play(HERE / "playbooks" / "refused.yml", lab, variables={**VARIABLES, **refused})
+        outcome = play(INTEGRATION / "playbooks" / "refused.yml", lab, variables={**VARIABLES, **refused})
         assert outcome.code == 0, outcome.text

@@ -10,8 +10,8 @@ import pytest
 
 from pve_lab.__main__ import main
 from pve_lab.handout import write_inventory
-from tests.chaos.two_clusters import MAPS, shipped
-from tests.integration.harness import Lab, play, running_lab
+from tests.helpers.harness import Lab, play, running_lab
+from tests.helpers.two_clusters import MAPS, shipped
 
 
 @pytest.mark.main_path

@@ -6,8 +6,8 @@ from __future__ import annotations
 
 import pytest
 
+from tests.helpers.by_token import fails, run_printed_repair, sh, succeeds
 from tests.integration.broken_replicas import DISK, RULE, has_copy, kept, run_job, start, volumes
-from tests.integration.by_token import fails, run_printed_repair, sh, succeeds
 
 JOB = {"guest": "db", "replicas": ["pve1", "pve2"]}
 NIGHTLY_RULE = RULE | {"schedule": "23:30"}

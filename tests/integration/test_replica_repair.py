@@ -4,9 +4,9 @@
 
 import pytest
 
+from tests.helpers.by_token import fails, run_printed_repair, sh, succeeds, task
 from tests.integration import broken_replicas as broken
 from tests.integration.broken_replicas import DISK, NIGHTLY, RULE, has_copy, kept, run_job, start
-from tests.integration.by_token import fails, run_printed_repair, sh, succeeds, task
 
 TOKEN = {"features": ["replication"]}
 WANTED = {"replication_rules": [RULE]}

@@ -4,11 +4,11 @@
 
 import pytest
 
+from tests.helpers.by_token import audit, fails, sh, succeeds, task
+from tests.helpers.drift_case import EVERYTHING
+from tests.helpers.recovery_case import kill
 from tests.integration import broken_replicas as broken
 from tests.integration.broken_replicas import DISK, RULE, has_copy, run_job, start
-from tests.integration.by_token import audit, fails, sh, succeeds, task
-from tests.integration.drift_case import EVERYTHING
-from tests.integration.recovery_case import kill
 
 EVIDENCE = {
     "datasets": {"features": ["replication"]},

@@ -18,8 +18,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
     TimedOut,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import Report, Row
-from tests.conformance.client import Lab
-from tests.integration.inprocess import LabSession
+from tests.helpers.client import Lab
+from tests.helpers.inprocess import LabSession
 from tests.integration.replicas import (
     GUESTS,
     control,

@@ -7,10 +7,10 @@ import re
 import pytest
 
 from pve_lab.control import execute
+from tests.helpers.by_token import audit, fails, run_printed_repair, sh, succeeds, task
+from tests.helpers.recovery_case import bring_back, kill
 from tests.integration import broken_replicas as broken
 from tests.integration.broken_replicas import DISK, RULE, has_copy, run_job, start
-from tests.integration.by_token import audit, fails, run_printed_repair, sh, succeeds, task
-from tests.integration.recovery_case import bring_back, kill
 from tests.integration.replicas import control
 from tests.integration.test_recover_datasets import sending
 from tools.area import CHECKOUT

@@ -16,8 +16,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.replication.
     duration_trend,
     retry_delay,
 )
-from tests.conformance.client import Lab
-from tests.integration.inprocess import LabSession, reading
+from tests.helpers.client import Lab
+from tests.helpers.inprocess import LabSession, reading
 from tests.integration.replicas import control
 
 DISK = {"storage": "tank", "size": "4G", "used": "1G", "write_rate": "100K"}

@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 
-from tests.integration.harness import HERE, Lab, Outcome, play, running_lab
+from tests.helpers.harness import INTEGRATION, Lab, Outcome, play, running_lab
 
 CLUSTER: dict[str, Any] = {
     "name": "replicas",
@@ -64,7 +64,7 @@ def lab() -> Iterator[Lab]:
 
 
 def run(name: str, lab: Lab, *arguments: str, **variables: Any) -> Outcome:
-    return play(HERE / "playbooks" / f"{name}.yml", lab, *arguments, variables={**VARIABLES, **variables})
+    return play(INTEGRATION / "playbooks" / f"{name}.yml", lab, *arguments, variables={**VARIABLES, **variables})
 
 
 def test_what_cannot_be_is_refused_before_anything_is_sent(lab: Lab) -> None:

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 import yaml
 
-from tests.integration.harness import Lab, Outcome, play, running_lab, webhook
+from tests.helpers.harness import Lab, Outcome, play, running_lab, webhook
 from tools.area import CHECKOUT
 
 ZFS = {"storage": "tank", "size": "4G", "used": "200M"}

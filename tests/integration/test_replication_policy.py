@@ -19,8 +19,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
 )
 from ansible_collections.pve.mobility.plugins.module_utils.execution.replication.policy import run
 from ansible_collections.pve.mobility.plugins.module_utils.execution.replication.policy_request import from_options
-from tests.conformance.client import Lab
-from tests.integration.inprocess import LabSession, reading
+from tests.helpers.client import Lab
+from tests.helpers.inprocess import LabSession, reading
 from tests.integration.replicas import control
 
 NODES = ["pve1", "pve2", "pve3", "pve4"]

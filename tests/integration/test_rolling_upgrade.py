@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from pve_lab.node_hosts import write
-from tests.integration.harness import HERE, Lab, Outcome, play, running_lab, webhook
+from tests.helpers.harness import INTEGRATION, Lab, Outcome, play, running_lab, webhook
 
 CLUSTER: dict[str, Any] = {
     "name": "rolling",
@@ -32,7 +32,7 @@ CLUSTER: dict[str, Any] = {
     "ha": {"settled": True},
 }
 QUICK = {"ANSIBLE_PIPELINING": "1"}
-HOOKS = HERE / "hooks"
+HOOKS = INTEGRATION / "hooks"
 RUNS = {100, 102, 110, 120, 200}
 
 

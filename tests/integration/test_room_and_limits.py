@@ -13,9 +13,9 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.drain import
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Policy
 from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_move
 from pve_lab.snapshot import document
-from tests.agreement.session import snapshot
-from tests.conformance.client import Lab
-from tests.integration.as_user import call
+from tests.helpers.as_user import call
+from tests.helpers.client import Lab
+from tests.helpers.session import snapshot
 from tests.integration.test_ordinary_clusters import ZFS, start
 
 MOVE = {"guest": "100", "target": "pve2"}

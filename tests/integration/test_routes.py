@@ -12,8 +12,8 @@ from typing import Any
 
 import pytest
 
-from tests.integration.clusters import cluster
-from tests.integration.harness import HERE, Lab, play, running_lab
+from tests.helpers.clusters import cluster
+from tests.helpers.harness import INTEGRATION, Lab, play, running_lab
 
 BY_TIME = {
     "ansible_job_id",
@@ -40,14 +40,14 @@ def returned(lab: Lab, folder: Path, on_host: bool) -> tuple[dict[str, dict[str,
     become.write_text('#!/bin/sh\nwhile [ "$1" != /bin/sh ]; do shift; done\nexec "$@"\n', encoding="utf-8")
     become.chmod(0o755)
     outcome = play(
-        HERE / "playbooks" / "routes.yml",
+        INTEGRATION / "playbooks" / "routes.yml",
         lab,
         "-vvv",
         variables={
             "api_host": lab.info["hosts"],
             "secret": lab.info["token_secret"],
             "user": lab.info["token_id"].partition("!")[0],
-            "ca_path_from_the_folder_of_the_user": os.path.relpath(lab.info["ca"], HERE),
+            "ca_path_from_the_folder_of_the_user": os.path.relpath(lab.info["ca"], INTEGRATION),
             "own_sudo": str(become),
             "source": "pve1",
             "target": "pve2",
@@ -103,7 +103,7 @@ def test_hosts_work_at_the_same_time_each_with_its_own_environment(tmp_path: Pat
         hosts = {name: {"api_host": host} for name, host in zip(names, lab.info["hosts"], strict=True)}
         inventory.write_text(json.dumps({"all": {"hosts": {**hosts, "lost": {"api_host": "nowhere.invalid"}}}}))
         given = {"ansible_connection": "local", "target": "pve2", "ansible_python_interpreter": sys.executable}
-        outcome = play(HERE / "playbooks" / "guests.yml", lab, variables=given, inventory=inventory)
+        outcome = play(INTEGRATION / "playbooks" / "guests.yml", lab, variables=given, inventory=inventory)
         assert outcome.code == 2, outcome.text
         assert "No API host answers" in outcome and "nowhere.invalid" in outcome, outcome.text
         moved = {row["name"] for row in lab.api("/nodes/pve2/qemu") + lab.api("/nodes/pve2/lxc")}

@@ -4,7 +4,7 @@
 
 import pytest
 
-from tests.integration.drift_case import run
+from tests.helpers.drift_case import run
 from tests.integration.test_upgrade_steps import VM, places, start
 
 __all__ = ["start"]

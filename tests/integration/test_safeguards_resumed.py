@@ -9,13 +9,13 @@ import re
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.work.record import Records
-from tests.chaos.wire import connected, scratch
-from tests.integration import drain_case
+from tests.helpers import drain_case
+from tests.helpers.as_user import call
+from tests.helpers.upgrade_job import Job, outdated
+from tests.helpers.wire import connected, scratch
 from tests.integration import test_upgrade_steps as steps
-from tests.integration.as_user import call
 from tests.integration.test_upgrade_proofs import GUESTS, set_failing
 from tests.integration.test_upgrade_steps import job, killed
-from tests.integration.upgrade_job import Job, outdated
 from tests.releases.stored import unpack
 
 start = steps.start

@@ -8,8 +8,8 @@ import json
 import subprocess
 
 from pve_lab.__main__ import main
-from tests.bench.adhoc import call
-from tests.integration.harness import HUNG, controller, play, running_lab
+from tests.helpers.adhoc import call
+from tests.helpers.harness import HUNG, controller, play, running_lab
 
 CLUSTER = {
     "nodes": ["pve1", "pve2"],

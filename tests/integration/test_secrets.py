@@ -13,7 +13,7 @@ import certifi
 import pytest
 
 from ansible_collections.pve.mobility.plugins.action.upgrade_report import _with_drain
-from tests.integration.harness import HERE, Lab, play, running_lab
+from tests.helpers.harness import INTEGRATION, Lab, play, running_lab
 
 PASSWORD = "Kf7-hush-orchard"
 SECRET = "33333333-4444-4555-8666-777777777777"
@@ -81,7 +81,7 @@ def test_no_secret_is_said_or_written(name: str, lab: Lab, tmp_path: Path) -> No
         {"ca": certifi.where()},
     ]
     outcome = play(
-        HERE / "playbooks" / "secrets.yml",
+        INTEGRATION / "playbooks" / "secrets.yml",
         lab,
         "-vvv",
         "--diff",

@@ -20,9 +20,9 @@ import pytest
 from pve_lab.__main__ import main
 from pve_lab.node_hosts import write
 from tests.bench.peers import BUNDLE, fetch
-from tests.integration.harness import HUNG, Lab, controller, running_lab
-from tests.integration.ready import run
-from tests.real import skip_because
+from tests.helpers.harness import HUNG, Lab, controller, running_lab
+from tests.helpers.prerequisites import skip_because
+from tests.helpers.ready import run
 
 CLUSTER: dict[str, Any] = {
     "nodes": ["pve1", "pve2", "pve3"],

@@ -10,9 +10,9 @@ import socket
 import pytest
 
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.plan import drain_lines
-from tests.chaos.wire import connected, scratch
-from tests.integration.by_token import fails, sh, succeeds, task
-from tests.integration.upgrade_job import Job
+from tests.helpers.by_token import fails, sh, succeeds, task
+from tests.helpers.upgrade_job import Job
+from tests.helpers.wire import connected, scratch
 from tests.integration.ways_case import DISC, OTHER_VENDOR, STORAGES, WITH_DONGLE, hardware, start, tasks
 
 AUTO = {"node": "pve1", "pinned": "auto"}

@@ -13,9 +13,9 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked, Locked, TaskFailed
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.migrate import run
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import MoveRequest
-from tests.conformance.client import Lab
-from tests.integration.drain_case import drain
-from tests.integration.inprocess import LabSession, LineHost, reading
+from tests.helpers.client import Lab
+from tests.helpers.drain_case import drain
+from tests.helpers.inprocess import LabSession, LineHost, reading
 
 SLOW = {"datacenter": {"bwlimit": {"migration": 400}}}
 

@@ -13,8 +13,8 @@ from typing import Any
 import pytest
 
 from pve_lab.node_hosts import write
-from tests.bench.adhoc import Cost, call
-from tests.integration.harness import HERE, Lab, play, running_lab
+from tests.helpers.adhoc import Cost, call
+from tests.helpers.harness import INTEGRATION, Lab, play, running_lab
 
 KEEPER = {"secret": "11111111-2222-4333-8444-777777777777", "privsep": False}
 BLIND = {"secret": "11111111-2222-4333-8444-888888888888", "privsep": False}
@@ -114,7 +114,7 @@ def token(user: str, secret: dict[str, Any]) -> dict[str, str]:
 def test_what_the_roles_would_do_is_shown_line_by_line(lab: Lab) -> None:
     """First of all: the cluster is still as its file says."""
     lab.control("DELETE", "/requests")
-    outcome = play(HERE / "playbooks/standards.yml", lab, "--check", "--diff")
+    outcome = play(INTEGRATION / "playbooks/standards.yml", lab, "--check", "--diff")
     assert outcome.code == 0, outcome.text
     assert lab.writes() == []
     for line in (
@@ -158,7 +158,7 @@ def test_networks_are_proven_without_being_set(lab: Lab) -> None:
 
 def test_options_are_set_kept_removed_and_refused(lab: Lab) -> None:
     outcome = play(
-        HERE / "playbooks/cluster_options.yml",
+        INTEGRATION / "playbooks/cluster_options.yml",
         lab,
         variables={"fast_network": "10.10.0.0/24"},
         environment=environment(lab, "keeper@pve", KEEPER),
@@ -205,7 +205,7 @@ def storage(lab: Lab, **wanted: Any) -> Cost:
 
 
 def test_storages_are_created_changed_removed_and_refused(lab: Lab) -> None:
-    outcome = play(HERE / "playbooks/zfs_storage.yml", lab, environment=environment(lab, "keeper@pve", KEEPER))
+    outcome = play(INTEGRATION / "playbooks/zfs_storage.yml", lab, environment=environment(lab, "keeper@pve", KEEPER))
     assert outcome.code == 0, outcome.text
     assert "+\tnodes pve1,pve2,pve3" in outcome.text.replace("    ", "\t"), outcome.text
     assert {row["storage"] for row in lab.api("/storage")} == {"tank", "files"}
@@ -250,7 +250,7 @@ def test_the_role_sets_only_what_is_proven_and_unencrypted_only_where_nobody_lis
     silent.write_text("#!/bin/sh\nexit 255\n", encoding="utf-8")
     silent.chmod(0o755)
     before = len(lab.writes())
-    outcome = play(HERE / "playbooks/migration_network.yml", lab, variables={"silent_ssh": str(silent)})
+    outcome = play(INTEGRATION / "playbooks/migration_network.yml", lab, variables={"silent_ssh": str(silent)})
     assert outcome.code == 0, outcome.text
     sent = [row["params"] for row in lab.writes()[before:] if row["path"].endswith("/cluster/options")]
     assert [item.get("migration") for item in sent] == [
@@ -275,7 +275,7 @@ def test_check_mode_judges_as_the_run_does(tmp_path: Path) -> None:
         inventory = write(tmp_path, lab.info["control"], cluster["nodes"])
         said = []
         for arguments in (["--check"], [], []):
-            outcome = play(HERE / "playbooks/datasets.yml", lab, "--diff", *arguments, inventory=inventory)
+            outcome = play(INTEGRATION / "playbooks/datasets.yml", lab, "--diff", *arguments, inventory=inventory)
             assert outcome.code == 2, outcome.text
             assert "dataset-missing" not in outcome, outcome.text
             assert "WARNING" not in outcome, outcome.text

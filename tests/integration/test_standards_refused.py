@@ -20,8 +20,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
 )
 from ansible_collections.pve.mobility.plugins.module_utils.execution.datacenter import cluster_options as options
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import zfs_standard, zfs_storage
-from tests.conformance.client import Lab
-from tests.integration.inprocess import LabSession, reading
+from tests.helpers.client import Lab
+from tests.helpers.inprocess import LabSession, reading
 from tests.integration.replicas import control
 
 CLUSTER: dict[str, Any] = {

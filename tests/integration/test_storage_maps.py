@@ -6,9 +6,9 @@ from __future__ import annotations
 
 import pytest
 
-from tests.conformance.client import Lab
-from tests.integration.by_token import succeeds
-from tests.integration.drain_case import running, where
+from tests.helpers.by_token import succeeds
+from tests.helpers.client import Lab
+from tests.helpers.drain_case import running, where
 
 POOL = {"type": "zfspool", "pool": "tank", "content": "images,rootdir", "size": "1T"}
 BOTH_WAYS = "tank:zfs2,zfs2:tank"

@@ -4,9 +4,9 @@
 
 import json
 
-from tests.conformance.client import Lab
-from tests.integration.by_token import succeeds
-from tests.integration.harness import play, running_lab
+from tests.helpers.by_token import succeeds
+from tests.helpers.client import Lab
+from tests.helpers.harness import play, running_lab
 
 ZFS = {"type": "zfspool", "content": "images,rootdir", "size": "1T"}
 CLUSTER = {

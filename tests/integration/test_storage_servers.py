@@ -8,12 +8,12 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.planning.access import AccessScope, least_grants
 from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_cluster
-from tests.chaos.wire import connected
-from tests.integration.as_user import call, grant
-from tests.integration.drift_case import run
+from tests.helpers.as_user import call, grant
+from tests.helpers.drift_case import run
+from tests.helpers.upgrade_job import Job
+from tests.helpers.wire import connected
 from tests.integration.test_apply import _own_folder, cluster
 from tests.integration.test_thin_pools import snapshot
-from tests.integration.upgrade_job import Job
 
 __all__ = ["_own_folder"]
 NODES = {"address": "10.0.0.1<n>", "release": "9.1", "upgrade": "9.2"}

@@ -13,8 +13,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.argument_spec import 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.locate import find_guest, read_resources
 from ansible_collections.pve.mobility.plugins.module_utils.surface import Call, run_module_work
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
-from tests.bench.adhoc import call
-from tests.integration.harness import Lab, running_lab
+from tests.helpers.adhoc import call
+from tests.helpers.harness import Lab, running_lab
 
 ANSWERS = {
     "html": "<html>Welcome</html>",

@@ -16,9 +16,9 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.move.reques
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from pve_lab.control import Control
 from pve_lab.sim.engine import Sim
-from tests.conformance.client import Lab
-from tests.integration import drain_case
-from tests.integration.inprocess import LabSession, reading
+from tests.helpers import drain_case
+from tests.helpers.client import Lab
+from tests.helpers.inprocess import LabSession, reading
 
 LEFT = ["local:120/vm-120-disk-0.qcow2 on pve3"]
 SHARED = {"scsi0": "nfs:4G"}

@@ -18,14 +18,14 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.co
 from ansible_collections.pve.mobility.plugins.module_utils.planning.access import AccessScope, least_grants
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.projection import after_moves
 from pve_lab.remote_shell import run_line
-from tests.chaos import drift_world as world
-from tests.chaos.wire import connected
+from tests.helpers.as_user import call, grant
+from tests.helpers.drift_case import EVERYTHING, run
+from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.upgrade_job import Job
+from tests.helpers.wire import connected
 from tests.integration import test_import_vm as imports
-from tests.integration.as_user import call, grant
-from tests.integration.drift_case import EVERYTHING, run
-from tests.integration.inprocess import LabSession, reading
+from tests.integration.chaos import drift_world as world
 from tests.integration.test_apply import _own_folder, cluster
-from tests.integration.upgrade_job import Job
 
 __all__ = ["_own_folder"]
 GIB = 2**30

@@ -19,8 +19,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.session import Se
 from pve_lab.cluster_file import load
 from pve_lab.http.ca import Authority
 from pve_lab.state_dir import save
-from tests.bench.adhoc import call
-from tests.integration.harness import Lab, running_lab
+from tests.helpers.adhoc import call
+from tests.helpers.harness import Lab, running_lab
 
 BUNDLES = ("REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE")
 WORLD = certifi.where()

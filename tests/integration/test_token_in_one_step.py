@@ -11,9 +11,9 @@ import subprocess
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils import surface
-from tests.integration.as_user import call
-from tests.integration.examples import pieces
-from tests.integration.harness import HUNG, running_lab
+from tests.helpers.as_user import call
+from tests.helpers.examples import pieces
+from tests.helpers.harness import HUNG, running_lab
 from tests.integration.test_api_access import OWN, fine, keep, start
 from tools.area import CHECKOUT
 

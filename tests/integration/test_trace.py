@@ -18,7 +18,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.api import trace
 from ansible_collections.pve.mobility.plugins.module_utils.common.ignoring import ignoring
 from ansible_collections.pve.mobility.plugins.module_utils.work import trace_file
 from pve_lab.node_hosts import write
-from tests.integration.harness import play, running_lab
+from tests.helpers.harness import play, running_lab
 from tools.area import CHECKOUT
 
 CLUSTER = {

@@ -8,12 +8,12 @@ from typing import Any
 
 import pytest
 
-from tests.integration.clusters import VARIABLES, cluster
-from tests.integration.harness import HERE, SPEED, Lab, Outcome, play, running_lab
+from tests.helpers.clusters import VARIABLES, cluster
+from tests.helpers.harness import INTEGRATION, SPEED, Lab, Outcome, play, running_lab
 
 
 def run(name: str, lab: Lab, **variables: Any) -> Outcome:
-    return play(HERE / "playbooks" / f"{name}.yml", lab, variables={**VARIABLES, **variables})
+    return play(INTEGRATION / "playbooks" / f"{name}.yml", lab, variables={**VARIABLES, **variables})
 
 
 def order(do: str, **body: Any) -> dict[str, Any]:

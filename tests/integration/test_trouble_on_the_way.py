@@ -15,14 +15,14 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import NodeUnreachable
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move import migrate
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import MoveRequest
-from tests.conformance import client
-from tests.integration.clusters import VARIABLES, cluster
-from tests.integration.harness import HERE, Lab, Outcome, play, running_lab
-from tests.integration.inprocess import LabSession, reading
+from tests.helpers import client
+from tests.helpers.clusters import VARIABLES, cluster
+from tests.helpers.harness import INTEGRATION, Lab, Outcome, play, running_lab
+from tests.helpers.inprocess import LabSession, reading
 
 
 def run(name: str, lab: Lab, environment: dict[str, str] | None = None, **variables: Any) -> Outcome:
-    path = HERE / "playbooks" / f"{name}.yml"
+    path = INTEGRATION / "playbooks" / f"{name}.yml"
     return play(path, lab, variables={**VARIABLES, **variables}, environment=environment)
 
 

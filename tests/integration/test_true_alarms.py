@@ -7,13 +7,13 @@ from __future__ import annotations
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.planning.access import AccessScope, least_grants
-from tests.chaos import drift_world as world
-from tests.chaos.wire import connected
-from tests.integration.as_user import call, grant
-from tests.integration.drift_case import run
+from tests.helpers.as_user import call, grant
+from tests.helpers.drift_case import run
+from tests.helpers.upgrade_job import Job
+from tests.helpers.wire import connected
+from tests.integration.chaos import drift_world as world
 from tests.integration.test_apply import _own_folder, cluster
 from tests.integration.test_thin_pools import audit, snapshot
-from tests.integration.upgrade_job import Job
 
 __all__ = ["_own_folder"]
 NAS = {"nas": {"type": "nfs", "server": "10.0.0.5", "export": "/pve", "content": "images,rootdir"}}

@@ -14,10 +14,10 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blo
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import drain_storage
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.request import DiskRequest
 from ansible_collections.pve.mobility.plugins.module_utils.planning.storage.storage_drain import DrainOptions
-from tests.conformance.client import Lab
-from tests.integration.as_user import call
-from tests.integration.disk_kill import run
-from tests.integration.inprocess import Killed, LabSession, reading
+from tests.helpers.as_user import call
+from tests.helpers.client import Lab
+from tests.helpers.disk_kill import run
+from tests.helpers.inprocess import Killed, LabSession, reading
 from tools.area import CHECKOUT
 
 DRIFTED = yaml.safe_load((CHECKOUT / "docs" / "labs" / "drifted.yml").read_text(encoding="utf-8"))

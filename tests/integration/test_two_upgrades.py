@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.integration.harness import Outcome, running_lab
+from tests.helpers.harness import Outcome, running_lab
 from tests.integration.test_rolling_upgrade import upgrade
 
 pytestmark = pytest.mark.long

@@ -6,8 +6,8 @@ from __future__ import annotations
 
 import pytest
 
-from tests.conformance.client import Lab
-from tests.integration.by_token import succeeds, task
+from tests.helpers.by_token import succeeds, task
+from tests.helpers.client import Lab
 
 THIN = {"type": "lvmthin", "vgname": "pve", "thinpool": "data", "content": "images,rootdir", "size": "20G"}
 STORAGES = {

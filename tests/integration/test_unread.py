@@ -15,9 +15,9 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.co
     SnapshotParts,
     collect_snapshot,
 )
+from tests.helpers.upgrade_job import outdated
 from tests.integration import test_upgrade_steps as steps
 from tests.integration.test_upgrade_steps import CLUSTER, VM, job
-from tests.integration.upgrade_job import outdated
 
 start = steps.start
 CAUSES = {

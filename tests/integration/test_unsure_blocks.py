@@ -8,8 +8,8 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.checks.imports import judge_import
 from ansible_collections.pve.mobility.plugins.module_utils.checks.judge import judge_move
-from tests.integration.as_user import call
-from tests.integration.recovery_case import STORAGES, alive, running
+from tests.helpers.as_user import call
+from tests.helpers.recovery_case import STORAGES, alive, running
 from tests.unit.checks.made import job, move
 from tests.unit.checks.test_blocking import golden
 from tests.unit.checks.test_imports import GOOD

@@ -4,8 +4,8 @@
 
 import pytest
 
-from tests.conformance.client import Lab
-from tests.integration.by_token import audit, sh, succeeds, task
+from tests.helpers.by_token import audit, sh, succeeds, task
+from tests.helpers.client import Lab
 from tests.integration.replicas import control
 
 ZFS = {"type": "zfspool", "content": "images,rootdir", "sparse": True, "size": "100G"}

@@ -9,10 +9,10 @@ import re
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.privileges import FEATURES, needs_of
+from tests.helpers.as_user import call, grant
+from tests.helpers.upgrade_job import operator_state
 from tests.integration import test_upgrade_steps as steps
-from tests.integration.as_user import call, grant
 from tests.integration.test_upgrade_steps import VM, assert_finished, job, places
-from tests.integration.upgrade_job import operator_state
 
 start = steps.start
 GUESTS = {

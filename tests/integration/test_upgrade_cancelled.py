@@ -11,7 +11,7 @@ import pexpect
 import pytest
 
 from pve_lab.node_hosts import write
-from tests.integration.harness import HUNG, controller, running_lab
+from tests.helpers.harness import HUNG, controller, running_lab
 from tests.integration.test_rolling_upgrade import CLUSTER, RUNS, guests, node_states
 
 

@@ -25,9 +25,9 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.poli
     UpgradePolicy,
 )
 from pve_lab.pve.upgrade import install
-from tests.conformance.client import Lab
-from tests.integration.drain_case import MOVED, drain, start, where
-from tests.integration.inprocess import LabSession, reading
+from tests.helpers.client import Lab
+from tests.helpers.drain_case import MOVED, drain, start, where
+from tests.helpers.inprocess import LabSession, reading
 from tools.area import CHECKOUT
 
 OLD, NEW = "9.2.11", "9.3.1"

@@ -9,9 +9,9 @@ import pytest
 from ansible_collections.pve.mobility.plugins.plugin_utils.reports import maintenance
 from pve_lab.control import execute
 from pve_lab.pve.upgrade import has_old_qemu
+from tests.helpers.upgrade_job import operator_state, records
 from tests.integration import test_upgrade_steps as steps
 from tests.integration.test_upgrade_steps import CLUSTER, VM, job, places
-from tests.integration.upgrade_job import operator_state, records
 
 start = steps.start
 REVISION = {"pve-qemu-kvm": "11.0.0-3"}

@@ -4,9 +4,9 @@
 
 from __future__ import annotations
 
+from tests.helpers.upgrade_job import Job
 from tests.integration import test_upgrade_steps as steps
 from tests.integration.test_upgrade_steps import VM, places
-from tests.integration.upgrade_job import Job
 
 start = steps.start
 POLICY = {"placement": [{"name": "control", "guests": {"tags": ["cp"]}, "keep": "apart"}]}

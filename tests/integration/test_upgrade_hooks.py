@@ -6,10 +6,10 @@ from __future__ import annotations
 
 import pytest
 
+from tests.helpers.upgrade_job import Job, operator_state, records
 from tests.integration import test_upgrade_effect as effect
 from tests.integration import test_upgrade_steps as steps
 from tests.integration.test_upgrade_steps import job, killed, places
-from tests.integration.upgrade_job import Job, operator_state, records
 
 start = steps.start
 ACTIONS = {100: "live", 101: "stay", 120: "shutdown", 200: "restart"}

@@ -10,12 +10,12 @@ import re
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.work.record import Records
+from tests.helpers.inprocess import Killed
+from tests.helpers.upgrade_job import operator_state, outdated, records
 from tests.integration import test_upgrade_steps as steps
-from tests.integration.inprocess import Killed
 from tests.integration.test_upgrade_effect import REVISION, cluster, old_vms, restarted
 from tests.integration.test_upgrade_proofs import POLICY, set_failing
 from tests.integration.test_upgrade_steps import VM, job, places
-from tests.integration.upgrade_job import operator_state, outdated, records
 
 start = steps.start
 ONE = {100: VM | {"name": "web", "agent": 1}}

@@ -4,10 +4,10 @@
 
 from __future__ import annotations
 
+from tests.helpers.lab_host import LabHost
+from tests.helpers.upgrade_job import operator_state
 from tests.integration import test_upgrade_steps
-from tests.integration.lab_host import LabHost
 from tests.integration.test_upgrade_steps import assert_finished, job, refuse
-from tests.integration.upgrade_job import operator_state
 
 start = test_upgrade_steps.start
 

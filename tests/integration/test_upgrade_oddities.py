@@ -11,10 +11,10 @@ from unittest import mock
 import pytest
 
 from pve_lab.pve.parts import set_state
+from tests.helpers.by_token import sh
+from tests.helpers.upgrade_job import Job, operator_state, outdated
 from tests.integration import test_upgrade_steps as steps
-from tests.integration.by_token import sh
 from tests.integration.test_upgrade_steps import CLUSTER, VM, job, killed
-from tests.integration.upgrade_job import Job, operator_state, outdated
 from tools.area import CHECKOUT
 
 start = steps.start

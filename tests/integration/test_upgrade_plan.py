@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from tests.integration.harness import HERE, play, running_lab
+from tests.helpers.harness import INTEGRATION, play, running_lab
 
 CLUSTER: dict[str, Any] = {
     "name": "shop",
@@ -52,7 +52,7 @@ NONSENSE: list[dict[str, Any]] = [
 def test_an_upgrade_is_planned(tmp_path: Path) -> None:
     with running_lab(CLUSTER) as lab:
         outcome = play(
-            HERE / "playbooks" / "upgrade_plan.yml",
+            INTEGRATION / "playbooks" / "upgrade_plan.yml",
             lab,
             variables={
                 "folder": str(tmp_path),

@@ -6,9 +6,9 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from tests.helpers.upgrade_job import operator_state, outdated
 from tests.integration import test_upgrade_steps as steps
 from tests.integration.test_upgrade_steps import CLUSTER, job
-from tests.integration.upgrade_job import operator_state, outdated
 
 start = steps.start
 GUESTS = {vmid: CLUSTER["guests"][vmid] | ({"agent": 1} if vmid < 200 else {}) for vmid in (100, 110, 120, 200)}

@@ -6,10 +6,10 @@ from __future__ import annotations
 
 import pytest
 
+from tests.helpers.upgrade_job import outdated, records
 from tests.integration import test_upgrade_steps as steps
 from tests.integration.test_left_behind import type_on
 from tests.integration.test_upgrade_steps import DPKG_FAILS, VM, job, places
-from tests.integration.upgrade_job import outdated, records
 
 start = steps.start
 NODES = {"pve1": {}, "pve2": {}, "pve3": {}, "pve4": {"pci": ["0000:41:00.0"]}}

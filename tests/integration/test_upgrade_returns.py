@@ -8,9 +8,9 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.model.records.notes import NoteKind
 from ansible_collections.pve.mobility.plugins.module_utils.model.records.record import REMINDER
+from tests.helpers.upgrade_job import Job
 from tests.integration import test_upgrade_steps as steps
 from tests.integration.test_upgrade_steps import VM, places, refuse
-from tests.integration.upgrade_job import Job
 
 start = steps.start
 APART = {"type": "resource-affinity", "resources": ["vm:100", "vm:101"], "affinity": "negative"}

@@ -6,9 +6,9 @@ from __future__ import annotations
 
 import itertools
 
+from tests.helpers.upgrade_job import operator_state
 from tests.integration import test_upgrade_steps as steps
 from tests.integration.test_upgrade_steps import SEVEN, assert_finished, job, refuse
-from tests.integration.upgrade_job import operator_state
 
 start = steps.start
 

@@ -8,9 +8,9 @@ from functools import partial
 
 import pytest
 
+from tests.helpers.upgrade_job import operator_state, outdated
 from tests.integration import test_upgrade_steps as steps
 from tests.integration.test_upgrade_steps import CLUSTER, job
-from tests.integration.upgrade_job import operator_state, outdated
 
 start = steps.start
 

@@ -17,12 +17,12 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.privile
 from ansible_collections.pve.mobility.plugins.module_utils.work.record import Records
 from ansible_collections.pve.mobility.plugins.plugin_utils.reports import maintenance
 from pve_lab.pve.ceph import Ceph
-from tests.chaos.wire import connected, scratch
-from tests.conformance.client import Lab
-from tests.integration.as_user import grant
-from tests.integration.inprocess import Killed, together
-from tests.integration.lab_host import LabHost
-from tests.integration.upgrade_job import Job, operator_state, outdated, records
+from tests.helpers.as_user import grant
+from tests.helpers.client import Lab
+from tests.helpers.inprocess import Killed, together
+from tests.helpers.lab_host import LabHost
+from tests.helpers.upgrade_job import Job, operator_state, outdated, records
+from tests.helpers.wire import connected, scratch
 from tests.releases.stored import RELEASES, WITH_RECORD, unpack
 
 UPGRADE = "ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade"

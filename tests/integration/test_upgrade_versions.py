@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""All nodes get the versions that were tested, while the repository changes. tests/real has the real apt."""
+"""All nodes get the versions that were tested, while the repository changes. tests/system/programs has the real apt."""
 
 from __future__ import annotations
 
@@ -8,10 +8,10 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.plugin_utils.versions_file import read_versions_file
 from pve_lab.pve.repository import publish
-from tests.chaos.wire import connected, scratch
+from tests.helpers.upgrade_job import Job
+from tests.helpers.wire import connected, scratch
 from tests.integration import test_upgrade_steps as steps
 from tests.integration.test_upgrade_steps import VM, job, killed, places
-from tests.integration.upgrade_job import Job
 from tests.releases.stored import unpack
 
 start = steps.start

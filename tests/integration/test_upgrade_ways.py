@@ -9,9 +9,9 @@ import itertools
 import pytest
 
 from tests.bench.least_outage import outages
-from tests.chaos.wire import connected, scratch
-from tests.integration.inprocess import Killed
-from tests.integration.upgrade_job import Job, killed_when_the_node_takes_over, operator_state, outdated, records
+from tests.helpers.inprocess import Killed
+from tests.helpers.upgrade_job import Job, killed_when_the_node_takes_over, operator_state, outdated, records
+from tests.helpers.wire import connected, scratch
 from tests.integration.ways_case import DISC, EACH_WAY, ON_POOL, WITH_DISC, WITH_DONGLE, hardware, start, tasks
 
 AUTO = {"pinned": "auto", "homing": "end"}

@@ -13,11 +13,11 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.own_parts import HealthReading
 from pve_lab.pve.parts import set_state
+from tests.helpers.by_token import sh
+from tests.helpers.lab_host import LabHost
+from tests.helpers.upgrade_job import Job, outdated
 from tests.integration import test_upgrade_steps as steps
-from tests.integration.by_token import sh
-from tests.integration.lab_host import LabHost
 from tests.integration.test_upgrade_steps import CLUSTER, VM, job, killed
-from tests.integration.upgrade_job import Job, outdated
 
 start = steps.start
 REDUNDANT = {

@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.integration.clusters import STORAGES
-from tests.integration.harness import Lab, play, running_lab
+from tests.helpers.clusters import STORAGES
+from tests.helpers.harness import Lab, play, running_lab
 from tools.area import CHECKOUT
 
 PLAYBOOKS = sorted((CHECKOUT / "playbooks").glob("*.yml"))

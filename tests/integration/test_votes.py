@@ -1,6 +1,9 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Readiness, the audit and copies of a cluster count votes. tests/real/test_corosync.py has the right answers."""
+"""Readiness, the audit and copies of a cluster count votes.
+
+tests/system/programs/test_corosync.py has the right answers.
+"""
 
 from __future__ import annotations
 
@@ -11,10 +14,10 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.node import
 from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import deserialize_snapshot
 from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_cluster
 from pve_lab.snapshot import document
-from tests.conformance.client import Lab
-from tests.integration.as_user import call
-from tests.integration.inprocess import LabSession
-from tests.integration.lab_host import LabHost
+from tests.helpers.as_user import call
+from tests.helpers.client import Lab
+from tests.helpers.inprocess import LabSession
+from tests.helpers.lab_host import LabHost
 
 TWO = {"nodes": ["pve1", "pve2"], "guests": {100: {"node": "pve1", "disk": "shared:1G"}}}
 THREE = TWO | {"nodes": ["pve1", "pve2", "pve3"]}

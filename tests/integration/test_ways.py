@@ -11,10 +11,10 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import MobilityError
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.migrate import ATTEMPTS, LOCK_IS_TAKEN
+from tests.helpers.by_token import succeeds, task
+from tests.helpers.drain_case import drain, session
+from tests.helpers.inprocess import Killed
 from tests.integration.advice import paste, printed
-from tests.integration.by_token import succeeds, task
-from tests.integration.drain_case import drain, session
-from tests.integration.inprocess import Killed
 from tests.integration.ways_case import (
     DISC,
     EACH_WAY,

@@ -19,19 +19,20 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.remote.atte
 from ansible_collections.pve.mobility.plugins.module_utils.execution.remote.settle import Settlement
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.in_progress import adopt_or_await_task
 from ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade import lock_pool
-from tests.chaos.remote_operator import BACKUP, INCOMPLETE
-from tests.integration import broken_replicas, drain_case, replicas
+from tests.helpers import drain_case
+from tests.helpers.as_user import call
+from tests.helpers.by_token import task
+from tests.helpers.inprocess import LabSession
+from tests.helpers.lab_host import LabHost
+from tests.helpers.offsite_site import Site
+from tests.helpers.recovery_case import alive, copies, datasets, dead, kill, recover, running, vm
+from tests.integration import broken_replicas, replicas
 from tests.integration import test_api_access as access
 from tests.integration import test_failover_drill as drills
 from tests.integration import test_fence as fencing
 from tests.integration import test_import_vm as imports
 from tests.integration import test_node_packages as updates
-from tests.integration.as_user import call
-from tests.integration.by_token import task
-from tests.integration.inprocess import LabSession
-from tests.integration.lab_host import LabHost
-from tests.integration.offsite_site import Site
-from tests.integration.recovery_case import alive, copies, datasets, dead, kill, recover, running, vm
+from tests.integration.chaos.remote_operator import BACKUP, INCOMPLETE
 from tests.integration.test_drain import GPU, NODES
 from tests.integration.test_recover_datasets import back, interrupted, kept, sending, sh, use, waiting
 from tests.unit.remote.test_operator import MOVE, clusters, source_dies_while_copying

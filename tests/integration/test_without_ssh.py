@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from pve_lab.node_hosts import write
-from tests.integration.harness import Lab, Outcome, play, running_lab
+from tests.helpers.harness import Lab, Outcome, play, running_lab
 
 GUESTS = {
     100: {"node": "pve1", "name": "web", "memory": "2G", "disk": "ceph:8G", "ha": True},

@@ -7,8 +7,8 @@ from __future__ import annotations
 import pytest
 
 from ansible_collections.pve.mobility.plugins.plugin_utils import workplace
-from tests.conformance.client import Lab
-from tests.integration.by_token import session_of
+from tests.helpers.by_token import session_of
+from tests.helpers.client import Lab
 
 OPTIONS = {"api_host": ["10.0.0.1"], "ca_path": None}
 

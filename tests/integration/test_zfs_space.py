@@ -7,8 +7,8 @@ from __future__ import annotations
 import pytest
 
 from pve_lab.pve.storage import Volume
-from tests.conformance.client import Lab
-from tests.integration.as_user import call, grant
+from tests.helpers.as_user import call, grant
+from tests.helpers.client import Lab
 
 RAIDZ = {"size": "15G", "raidz": {"parity": 2, "disks": 6}}
 ZFS = {"type": "zfspool", "content": "images,rootdir", "sparse": 1, "blocksize": "8k"}

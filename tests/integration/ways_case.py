@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import copy
 
-from tests.conformance.client import Lab
+from tests.helpers.client import Lab
 
 DISC = "local:iso/virtio-win.iso"
 POOL = {"type": "zfspool", "pool": "tank", "content": "images,rootdir", "size": "1T"}

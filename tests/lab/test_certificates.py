@@ -8,7 +8,7 @@ from typing import Any
 
 from pve_lab.api.certificates import custom
 from pve_lab.control import Control
-from tests.conformance.client import Lab
+from tests.helpers.client import Lab
 
 PEM = "-----BEGIN CERTIFICATE-----\nYWNtZQ==\n-----END CERTIFICATE-----\n"
 

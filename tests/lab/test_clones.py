@@ -10,7 +10,7 @@ import pytest
 
 from pve_lab.errors import ApiFault
 from pve_lab.remote_shell import run_line
-from tests.conformance.client import Lab
+from tests.helpers.client import Lab
 
 CLUSTER = {
     "nodes": ["pve1", "pve2"],

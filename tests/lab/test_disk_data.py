@@ -7,7 +7,7 @@ from __future__ import annotations
 import pytest
 
 from pve_lab.control import execute
-from tests.conformance.client import Lab
+from tests.helpers.client import Lab
 
 LAB = {
     "nodes": ["pve1", "pve2"],

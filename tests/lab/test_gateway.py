@@ -15,7 +15,7 @@ from pve_lab.http.router import ROOT, Call, Param, Route, Router, check, opt
 from pve_lab.pve.cluster import Cluster
 from pve_lab.pve.node import Node
 from pve_lab.sim.engine import Engine, Sim
-from tests.conformance.client import Cut, Lab
+from tests.helpers.client import Cut, Lab
 
 
 def _seen(call: Call) -> dict[str, Any]:

@@ -7,7 +7,7 @@ from __future__ import annotations
 import pytest
 
 from pve_lab.guests.locks import config_lock
-from tests.conformance.client import Lab
+from tests.helpers.client import Lab
 
 VM = "/nodes/pve1/qemu/100"
 CT = "/nodes/pve1/lxc/200"

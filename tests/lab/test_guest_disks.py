@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from tests.conformance.client import Answer, Lab
+from tests.helpers.client import Answer, Lab
 
 STORAGES: dict[str, Any] = {
     "dir": {"type": "dir", "path": "/srv/dir", "content": "images,rootdir"},

@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from tests.conformance.client import Lab
+from tests.helpers.client import Lab
 
 FIREWALL = "/nodes/pve1/qemu/100/firewall"
 

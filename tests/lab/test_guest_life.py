@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.conformance.client import Lab
+from tests.helpers.client import Lab
 
 LAB = {
     "nodes": ["pve1"],

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from pve_lab.control import Control
-from tests.conformance.client import Lab
+from tests.helpers.client import Lab
 
 STORAGES = {
     "zfs": {"type": "zfspool", "pool": "rpool/data", "sparse": True},

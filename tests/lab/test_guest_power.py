@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from tests.conformance.client import Lab
+from tests.helpers.client import Lab
 
 VM = "/nodes/pve1/qemu/100/status"
 CT = "/nodes/pve1/lxc/200/status"

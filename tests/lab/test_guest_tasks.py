@@ -9,7 +9,7 @@ import simpy
 
 from pve_lab.pve.tasks import Signal, Task
 from pve_lab.sim.engine import Sim
-from tests.conformance.client import Lab
+from tests.helpers.client import Lab
 
 TASKS = "/nodes/pve1/tasks"
 

@@ -11,7 +11,7 @@ import pytest
 
 from pve_lab.control import Control
 from pve_lab.state_dir import load_state, save
-from tests.conformance.client import Lab
+from tests.helpers.client import Lab
 
 _NODES = ("pve1", "pve2", "pve3")
 

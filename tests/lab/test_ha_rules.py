@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from pve_lab.ha.rules import Rule, compile_rules, infeasible
-from tests.conformance.client import Lab
+from tests.helpers.client import Lab
 from tests.lab.test_ha import make, service, shell, shown, tasks
 
 NODES = ["pve1", "pve2", "pve3"]

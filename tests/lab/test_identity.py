@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from tests.conformance.client import Lab
+from tests.helpers.client import Lab
 
 CLUSTER: dict[str, Any] = {
     "nodes": {"old": {}, "elder": {}, "new": {"release": "9.3", "qemu": "11.0.0"}, "mid": {"version": "9.2.33"}},

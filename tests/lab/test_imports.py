@@ -13,7 +13,7 @@ import pve_lab
 from pve_lab.cluster_file import ClusterFileError
 from pve_lab.control import Control
 from pve_lab.state_dir import load_state, save
-from tests.conformance.client import Lab
+from tests.helpers.client import Lab
 
 VMWARE = Path(pve_lab.__file__).parent / "clusters" / "vmware.yml"
 FOLDER = "ha-datacenter/datastore1"

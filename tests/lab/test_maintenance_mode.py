@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from tests.conformance.client import Lab
+from tests.helpers.client import Lab
 
 CLUSTER: dict[str, Any] = {
     "nodes": {"old": {}, "mid": {"version": "9.2.33"}, "new": {"release": 9.3}, "next": {"version": "9.3.1"}},

@@ -7,7 +7,7 @@ from __future__ import annotations
 from typing import Any
 
 from pve_lab.pve.releases import NEWEST, profile
-from tests.conformance.client import Lab
+from tests.helpers.client import Lab
 from tests.lab.test_upgrade import shell
 
 SWITCH = ("sed", "-i.bak", "-E", "-e", "s/bookworm/trixie/g")

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from tests.conformance.client import Answer, Lab
+from tests.helpers.client import Answer, Lab
 
 POLICY = "the datacenter token policy"
 

@@ -5,7 +5,7 @@
 from __future__ import annotations
 
 from pve_lab.pve.daemons import proxy_restart
-from tests.conformance.client import Lab
+from tests.helpers.client import Lab
 
 
 def test_a_boot_starts_guests_with_onboot_and_not_those_that_ran():

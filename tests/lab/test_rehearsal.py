@@ -19,7 +19,7 @@ from pve_lab.rehearsal import phrases
 from pve_lab.rehearsal.loss import losses, take_stock
 from pve_lab.rehearsal.plan import differences
 from pve_lab.rehearsal.record import Pause, Record, Story
-from tests.conformance.client import Lab
+from tests.helpers.client import Lab
 
 CLUSTER: dict[str, Any] = {
     "nodes": {"pve1": {"boot": "60s"}, "pve2": {}, "pve3": {}},

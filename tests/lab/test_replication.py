@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from pve_lab.pve.storage import Snapshot
-from tests.conformance.client import Lab
+from tests.helpers.client import Lab
 
 MIB = 2**20
 

@@ -20,7 +20,7 @@ import pytest
 import yaml
 
 from pve_lab.__main__ import main
-from tests.integration.harness import HUNG, trusting
+from tests.helpers.harness import HUNG, trusting
 
 CHECKOUT = Path(__file__).resolve().parents[2]
 NODES = "nodes:\n  pve1: {}\n  pve2: {}\n  pve3: {}\n"

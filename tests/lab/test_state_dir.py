@@ -13,7 +13,7 @@ from pve_lab.pve.cluster import Cluster
 from pve_lab.pve.tasks import Task
 from pve_lab.sim.engine import Sim
 from pve_lab.state_dir import StateError, is_state, load_state, save
-from tests.conformance.client import Lab
+from tests.helpers.client import Lab
 
 CLUSTER = Path(__file__).parents[2] / "lab/pve_lab/clusters/three-nodes.yml"
 READS = (

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from pve_lab.control import Control
-from tests.conformance.client import Lab
+from tests.helpers.client import Lab
 
 CLUSTER: dict[str, Any] = {
     "nodes": {"pve1": {}, "pve2": {}, "old": {"release": "8.4"}},

@@ -7,7 +7,7 @@ from __future__ import annotations
 import pytest
 
 from pve_lab.remote_shell import run_line
-from tests.conformance.client import Lab
+from tests.helpers.client import Lab
 
 THIN = {"type": "lvmthin", "vgname": "pve", "thinpool": "data", "content": "images,rootdir", "size": "100G"}
 OTHERS = {

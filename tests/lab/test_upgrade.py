@@ -11,7 +11,7 @@ import pytest
 
 from pve_lab.cluster_file import ClusterFileError
 from pve_lab.control import Control
-from tests.conformance.client import Lab
+from tests.helpers.client import Lab
 
 CLUSTER = {
     "node_defaults": {"release": "9.1"},

@@ -12,7 +12,7 @@ from pve_lab.pve.roles import exists
 from pve_lab.pve.usercfg import Group, Pool, UserCfg, parse_user_cfg, print_user_cfg
 from pve_lab.pve.users import Identity, Users
 from pve_lab.sim.engine import Engine
-from tests.conformance.client import Lab
+from tests.helpers.client import Lab
 
 SOME = Identity("some@pve")
 

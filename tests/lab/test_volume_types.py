@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from tests.conformance.client import Answer, Lab
+from tests.helpers.client import Answer, Lab
 
 STORAGES: dict[str, Any] = {
     "tank": {"type": "zfspool", "pool": "tank", "size": "500G"},

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from tests.conformance.client import Lab
+from tests.helpers.client import Lab
 
 MIXED = Path(__file__).parents[2] / "lab/pve_lab/clusters/mixed-releases.yml"
 

@@ -8,7 +8,7 @@ import pytest
 
 from pve_lab.control import Control, execute
 from pve_lab.state_dir import load_state, save
-from tests.conformance.client import Lab
+from tests.helpers.client import Lab
 
 MIB = 2**20
 DISK = "tank/vm-100-disk-0"

@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterator
 from typing import Any
 
-from tests.agreement.causes import refuses
+from tests.integration.predictions.causes import refuses
 from tests.lint.syntax import nodes_of
 from tools.area import CHECKOUT
 

@@ -24,7 +24,7 @@ ROOT_FILES = {"Makefile", "run", ".gitignore", ".yamllint", ".ansible-lint"}
 MACHINE = re.compile(r"(?<![\w.}\]])/(?:w[o]rk|r[o]ot|f[a]rm|tmp/b[r]ief|tmp/v[e]nv)(?=/|\b)")
 LEFT_OVER = re.compile(r"\b(?:TO[D]O|FIX[M]E|XX[X])\b|NotImplemented[E]rror|mark\.s[k]ip|unittest\.s[k]ip")
 # Texts of other hands: the licence, and what genuine clusters answered.
-FOREIGN = ("LICENSES/", "tests/conformance/recorded/", "tests/conformance/timelines/")
+FOREIGN = ("LICENSES/", "tests/lab/conformance/recorded/", "tests/lab/conformance/timelines/")
 TASK_LIST = re.compile(r'/tasks"|"endtime"')
 CLOCK_CALLS = {"sleep", "time", "time_ns", "monotonic", "monotonic_ns", "perf_counter", "now", "utcnow", "today"}
 CLOCK_MODULES = {"time", "datetime", "date", "asyncio"}

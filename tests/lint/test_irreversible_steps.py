@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from tests.mutants.guards import BY_STEP, GUARDS
+from tests.unit.mutants.guards import BY_STEP, GUARDS
 from tools.area import CHECKOUT
 from tools.irreversible import PAGE, STEPS, listed, page
 from tools.step_search import steps

@@ -19,7 +19,7 @@ import tempfile
 import time
 from pathlib import Path
 
-from tests.integration.harness import Lab
+from tests.helpers.harness import Lab
 from tests.releases.stored import FOLDER, HERE
 from tests.releases.surface import lab_package
 from tools.area import CHECKOUT

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from pve_lab.http.ca import Authority
 from pve_lab.state_dir import load_state
-from tests.conformance.client import Lab
+from tests.helpers.client import Lab
 
 HERE = Path(__file__).parent
 RELEASES = sorted(path.parent.name for path in HERE.glob("*/surface.txt"))

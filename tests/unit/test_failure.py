@@ -9,9 +9,9 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.shapes import describe_defect
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move import outcome
-from tests.chaos.run import run_task
-from tests.chaos.wire import ACCESS, connected
-from tests.conformance.client import Lab
+from tests.helpers.client import Lab
+from tests.helpers.wire import ACCESS, connected
+from tests.integration.chaos.run import run_task
 
 MOVE = {"guest": 114, "target": "pve2"}
 UNCHANGED = "Nothing was changed."
@@ -67,7 +67,7 @@ def test_a_bug_after_the_move_is_ours_and_hides_no_change(monkeypatch):
 
 def test_no_answer_of_a_genuine_cluster_has_a_defect():
     checked = 0
-    for file in Path("tests/conformance/recorded").glob("*.json"):
+    for file in Path("tests/lab/conformance/recorded").glob("*.json"):
         exchange = json.loads(file.read_text())
         if exchange.get("status") == 200 and exchange["request"]["method"] == "GET":
             path = exchange["request"]["path"]

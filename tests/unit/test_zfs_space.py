@@ -7,7 +7,6 @@ from __future__ import annotations
 import json
 import re
 from dataclasses import replace
-from pathlib import Path
 
 import pytest
 
@@ -20,13 +19,14 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.zfs.zfs_space i
     layout_of_tree,
     zfs_space,
 )
+from tools.area import CHECKOUT
 
 MIB, GIB = 2**20, 2**30
 RAIDZ2 = (Vdev(2, 4),)
 
 
 def recording(name):
-    return json.loads((Path(__file__).parents[1] / "conformance/openzfs" / name).read_text(encoding="utf-8"))
+    return json.loads((CHECKOUT / "tests/lab/conformance/openzfs" / name).read_text(encoding="utf-8"))
 
 
 def measured():

@@ -7,7 +7,6 @@ from __future__ import annotations
 import json
 from dataclasses import replace
 from functools import partial
-from pathlib import Path
 from typing import Any
 
 from ansible_collections.pve.mobility.plugins.module_utils.checks.judge import judge_scope
@@ -21,6 +20,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.zfs.zfs_facts i
     ZfsFacts,
     parse_zfs_facts,
 )
+from tools.area import CHECKOUT
 
 from .fixtures import Fixture, ids
 from .made import VM, job, scope
@@ -54,7 +54,7 @@ def with_own_snapshot(name: str) -> Scope:
 
 def recorded(file: str, *notes: str) -> Scope:
     """A node whose commands print what OpenZFS has printed."""
-    rows = json.loads((Path(__file__).parents[2] / "conformance/openzfs" / file).read_text(encoding="utf-8"))
+    rows = json.loads((CHECKOUT / "tests/lab/conformance/openzfs" / file).read_text(encoding="utf-8"))
     printed = {" ".join(row["command"].split()[:2]): row["stdout"] for row in rows if row["note"] in notes}
     facts = {"pools": parse_pools(printed["zpool list"], printed["zpool status"])}
     table = [line.split() for line in printed.get("zfs list", "").splitlines()[1:]]

@@ -7,8 +7,8 @@ from __future__ import annotations
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.compat.preflight import scope_of
-from tests.conformance.client import Lab
-from tests.integration.as_user import call
+from tests.helpers.as_user import call
+from tests.helpers.client import Lab
 
 DISKS = {"guest": "db", "disk": "all", "storage": "ceph"}
 COPY = {"guest": "db", "replicas": ["pve1", "pve2"]}

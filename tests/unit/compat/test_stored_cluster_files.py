@@ -8,7 +8,7 @@ import pytest
 import yaml
 
 from ansible_collections.pve.mobility.plugins.module_utils.model.records.offsite import OffsitePlace, noted_offsite_jobs
-from tests.integration.drift_case import EVERYTHING, Loader, not_in_order, run
+from tests.helpers.drift_case import EVERYTHING, Loader, not_in_order, run
 from tests.releases.stored import WITH_CLUSTER_FILE, unpack
 from tests.unit.remote.test_moves import records
 

@@ -21,8 +21,8 @@ from ansible_collections.pve.mobility.plugins.plugin_utils.versions_file import 
 from pve_lab.cluster_file import load
 from pve_lab.snapshot import document, read_snapshot
 from pve_lab.state_dir import FORMAT, load_state, save
-from tests.conformance.client import Lab
-from tests.integration.as_user import call
+from tests.helpers.as_user import call
+from tests.helpers.client import Lab
 from tests.releases.stored import RELEASES, unpack
 
 HOME = {100: "pve1", 101: "pve1", 102: "pve1", 120: "pve1", 110: "pve2", 200: "pve2"}

@@ -5,7 +5,6 @@
 from __future__ import annotations
 
 import json
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -26,8 +25,9 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.imports impo
     parse_networks,
     plan_new_vm,
 )
+from tools.area import CHECKOUT
 
-RECORDED = Path(__file__).parents[2] / "conformance" / "recorded"
+RECORDED = CHECKOUT / "tests/lab/conformance/recorded"
 ESXI = {
     "type": "vm",
     "source": "esxi",

@@ -10,8 +10,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.common.errors import 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.selector import Selector
 from ansible_collections.pve.mobility.plugins.module_utils.inputs.guests import select_guests
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
-from tests.conformance.client import Lab
-from tests.integration.as_user import call
+from tests.helpers.as_user import call
+from tests.helpers.client import Lab
 
 GUESTS = [
     Guest(100, "qemu", "pve1", name="web1", tags=("web",)),

@@ -9,8 +9,8 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.argument_spec import normalize_arguments
 from ansible_collections.pve.mobility.plugins.module_utils.inputs.storages import respell_storages
 from ansible_collections.pve.mobility.plugins.modules import cluster_options, migrate
-from tests.conformance.client import Lab
-from tests.integration.as_user import call
+from tests.helpers.as_user import call
+from tests.helpers.client import Lab
 
 
 @pytest.fixture

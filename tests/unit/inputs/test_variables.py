@@ -14,7 +14,7 @@ from ansible.utils.display import Display
 from ansible.utils.vars import load_extra_vars
 
 from ansible_collections.pve.mobility.plugins.plugin_utils.action import Action
-from tests.integration.worker import run_task
+from tests.helpers.worker import run_task
 from tools.area import CHECKOUT
 
 

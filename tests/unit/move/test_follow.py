@@ -8,7 +8,6 @@ import json
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -24,8 +23,9 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.move.verdic
     judge_observation,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.model.ha.manager import HaStatus, LrmResult, Service
+from tools.area import CHECKOUT
 
-TIMELINES = Path(__file__).parents[2] / "conformance" / "timelines"
+TIMELINES = CHECKOUT / "tests/lab/conformance/timelines"
 
 
 @dataclass(slots=True)

@@ -5,7 +5,6 @@
 from __future__ import annotations
 
 import json
-from pathlib import Path
 
 import pytest
 
@@ -13,8 +12,9 @@ from ansible_collections.pve.mobility.plugins.module_utils.api import tasks
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Invalid
 from ansible_collections.pve.mobility.plugins.module_utils.api.progress import Phase, Progress
 from ansible_collections.pve.mobility.plugins.module_utils.api.upid import Upid
+from tools.area import CHECKOUT
 
-RECORDED = Path(__file__).parents[2] / "conformance" / "recorded"
+RECORDED = CHECKOUT / "tests/lab/conformance/recorded"
 
 
 def log(name: str) -> list[str]:

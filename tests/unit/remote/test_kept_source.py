@@ -14,10 +14,10 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.co
     collect_snapshot,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.planner import plan_upgrade
-from tests.chaos.two_clusters import TwoClusters, shipped
-from tests.chaos.wire import ACCESS, connected, scratch
-from tests.integration.as_user import call
-from tests.integration.recovery_case import dead, recover, vm
+from tests.helpers.as_user import call
+from tests.helpers.recovery_case import dead, recover, vm
+from tests.helpers.two_clusters import TwoClusters, shipped
+from tests.helpers.wire import ACCESS, connected, scratch
 
 
 @pytest.fixture(params=["vm", "ct"])

@@ -16,11 +16,11 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.records.record 
 from ansible_collections.pve.mobility.plugins.module_utils.work.record import Records
 from pve_lab.remote_shell import run_line
 from tests.bench.remote import requests_per_guest
-from tests.chaos.remote import campaign
-from tests.chaos.two_clusters import TwoClusters, running, shipped
-from tests.conformance.test_remote import recorded
-from tests.integration.as_user import call
-from tests.integration.inprocess import Killed, LabSession
+from tests.helpers.as_user import call
+from tests.helpers.inprocess import Killed, LabSession
+from tests.helpers.two_clusters import TwoClusters, running, shipped
+from tests.integration.chaos.remote import campaign
+from tests.lab.conformance.test_remote import recorded
 
 SMALL = {"memory": "1G", "disk": "tank:1G"}
 

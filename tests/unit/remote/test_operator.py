@@ -5,10 +5,10 @@
 import pytest
 
 from pve_lab.remote_shell import run_line
-from tests.chaos import remote_operator
-from tests.chaos.remote import STORAGES, campaign
-from tests.chaos.remote_operator import INCOMPLETE, Copy, labelled_mirrors
-from tests.chaos.two_clusters import TwoClusters, shipped
+from tests.helpers.two_clusters import TwoClusters, shipped
+from tests.integration.chaos import remote_operator
+from tests.integration.chaos.remote import STORAGES, campaign
+from tests.integration.chaos.remote_operator import INCOMPLETE, Copy, labelled_mirrors
 from tests.unit.remote.test_moves import kill_when, one, truth
 
 MOVE = {"guests": 100, "target_storage": "tank"}

@@ -11,10 +11,10 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.checks.formats import FORMAT
 from ansible_collections.pve.mobility.plugins.module_utils.checks.network import NIC_MTU
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.privileges import needs_of
-from tests.chaos.remote import STORAGES
-from tests.chaos.two_clusters import TwoClusters, shipped
-from tests.chaos.wire import scratch
-from tests.integration.as_user import call, grant
+from tests.helpers.as_user import call, grant
+from tests.helpers.two_clusters import TwoClusters, shipped
+from tests.helpers.wire import scratch
+from tests.integration.chaos.remote import STORAGES
 
 CT, OFF = {"type": "ct"}, {"running": False}
 NET = shipped()["remote"]["node_defaults"]

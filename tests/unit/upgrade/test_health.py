@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Outputs that tests/real cannot get from the real programs, which need drivers of the kernel."""
+"""Outputs that tests/system/programs cannot get from the real programs, which need drivers of the kernel."""
 
 from __future__ import annotations
 

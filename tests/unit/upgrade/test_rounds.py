@@ -24,8 +24,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.poli
 )
 from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.rounds import obstacle, parse_parallel_nodes
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.plan import upgrade_lines
-from tests.agreement.session import snapshot
-from tests.conformance.client import Lab
+from tests.helpers.client import Lab
+from tests.helpers.session import snapshot
 from tests.unit.placement.test_properties import SEEDS, WISHES, clusters
 from tests.unit.placement.witness import Witness
 from tests.unit.placement.world import draw

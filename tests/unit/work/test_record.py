@@ -27,8 +27,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.work import owner as 
 from ansible_collections.pve.mobility.plugins.module_utils.work.owner import NotOwner, task_owner
 from ansible_collections.pve.mobility.plugins.module_utils.work.parent_pool import DEAD_S
 from ansible_collections.pve.mobility.plugins.module_utils.work.record import LEASE_S, Records
-from tests.conformance.client import Lab
-from tests.integration.inprocess import Killed, LabClock, LabSession, together
+from tests.helpers.client import Lab
+from tests.helpers.inprocess import Killed, LabClock, LabSession, together
 
 LAPTOP, AWX = RecordOwner("1", "büro on laptop"), RecordOwner("2", "runner on awx")
 DEBT = (RecordedGuest(107, "pve1"),)

@@ -1,0 +1,3 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests with real programs in the place of the lab's imitations."""
