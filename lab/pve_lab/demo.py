@@ -29,7 +29,7 @@ SPEED = 40.0
 INTRODUCTION = """\
 This is a simulated cluster of five nodes. It provides the Proxmox VE API, and its time runs {speed:.0f} times as fast.
 All nodes need an upgrade from 9.2 to 9.3. There are virtual machines and containers: half of them are managed by HA,
-some are replicated, and one uses a PCI device. One failure is staged: the connection breaks while 112 ci moves.
+some are replicated, and one uses a PCI device. One failure is staged: the connection breaks while 112 ci migrates.
 It keeps running, and goes to another node.
 
 The demo creates an upgrade plan and carries it out. This is the command:

@@ -8,12 +8,12 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 name: unreachable
 type: aggregate
-short_description: Make a lost connection in your own tasks an ordinary failure
+short_description: Make a lost connection in a hook an ordinary failure
 version_added: 1.0.0
 author: pve.mobility contributors (@pve-mobility)
 description:
   - Ansible ends a play at once when a task loses its host. With this callback, the roles
-    P(pve.mobility.rolling_upgrade#role) and P(pve.mobility.drain_node#role) treat that as a failure of your tasks. They
+    P(pve.mobility.rolling_upgrade#role) and P(pve.mobility.drain_node#role) treat that as a failure of the hook. They
     then run C(after_drain) and write their report, and your C(rescue) and C(always) run.
   - The playbooks of the collection always use it. It prints nothing.
 requirements:

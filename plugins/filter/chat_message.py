@@ -50,7 +50,7 @@ options:
 EXAMPLES = r"""
 - name: Show a message about a node
   ansible.builtin.debug:
-    msg: "{{ '2 guests moved' | pve.mobility.chat_message(cluster='office', subject='pve1') }}"
+    msg: "{{ '2 guests migrated' | pve.mobility.chat_message(cluster='office', subject='pve1') }}"
 """
 
 RETURN = r"""

@@ -125,7 +125,7 @@ def _work_and_exit(work: Callable[[], Result], sender: Connection) -> NoReturn:
 
 
 def _failed(kind: str, what: str) -> Result:
-    message = f"{what}. Moves that it has started continue in the cluster: run the same task again to resume."
+    message = f"{what}. Tasks that it has started continue in the cluster: run the same task again to resume."
     return {"failed": True, "msg": message, "failure": {"kind": kind}}
 
 

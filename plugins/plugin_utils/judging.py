@@ -84,4 +84,4 @@ def _refuse_partial(state: ClusterState) -> None:
             if missing
             else ("some guests", ", without the option guests")
         )
-        raise Invalid(f"The snapshot is incomplete: it lacks {what}. Collect it again with cluster_info{how}.")
+        raise Invalid(f"The cluster snapshot is incomplete: it lacks {what}. Collect it again with cluster_info{how}.")

@@ -27,13 +27,13 @@ class CustomRule:
     expression: Any
 
     def findings(self, snapshot: Mapping[str, Any]) -> Iterator[Finding]:
-        """:raises Invalid: the expression does not fit the snapshot."""
+        """:raises Invalid: the expression does not fit the cluster snapshot."""
         from jmespath.exceptions import JMESPathError
 
         try:
             answer = self.expression.search(snapshot)
         except JMESPathError as problem:
-            raise Invalid(f"Rule {self.id} does not fit the snapshot: {_one_line(problem)}.") from None
+            raise Invalid(f"Rule {self.id} does not fit the cluster snapshot: {_one_line(problem)}.") from None
         for item in answer if isinstance(answer, list) else [answer] if answer else ():
             row = item if isinstance(item, Mapping) else {"value": item}
             yield Finding(

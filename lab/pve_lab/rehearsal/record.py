@@ -195,7 +195,7 @@ class Record:
         if node is not None and not node.powered:
             return f"{node.name} was off"
         moves = any(task.type == "vzmigrate" and task.id == str(vmid) for task in self._running)
-        return "restarted for its move" if moves else "shut down"
+        return "restart migration" if moves else "shut down"
 
     def _count_memory(self) -> None:
         for node in self.cluster.nodes.values():

@@ -210,7 +210,7 @@ def error_from_answer(
         return NotImplementedByRelease(f"This release of Proxmox VE does not support {method} {path}.", **facts)
     lowered = reason.lower()
     if match := _LOCK.search(reason):
-        caution = " Never unlock a guest that has moved to another cluster." if match[1] == "migrate" else ""
+        caution = " Never unlock a guest that has migrated to another cluster." if match[1] == "migrate" else ""
         return Locked(
             f"{reason} ({where}): wait until the task that holds the lock has finished, or remove a stale lock with"
             f" qm unlock / pct unlock on the guest's node.{caution}",

@@ -167,7 +167,7 @@ def failure_cause(lines: list[str], exitstatus: str | None) -> str:
     :param exitstatus: the exit status of the task, which is used if the log does not say more.
     """
     if exitstatus == "unexpected status":
-        return "the task was killed, or its node restarted (unexpected status)"
+        return "the task was killed, or its node rebooted (unexpected status)"
     texts = [_DURATION.sub("ERROR: ", strip_timestamp(line)) for line in lines if not _FINAL.match(line)]
     for pattern in _CAUSES:
         for number, text in enumerate(texts):

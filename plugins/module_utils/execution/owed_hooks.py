@@ -51,4 +51,4 @@ def describe_skipped_hooks(node: str, owed: Owed, guests: Iterable[Guest] = ()) 
     """Return a sentence that names the guests for which ``after_drain`` has not run."""
     labels = {guest.vmid: guest.label for guest in guests}
     names = [labels.get(vmid, str(vmid)) for vmid in sorted(owed_actions(owed))]
-    return f"Your tasks for after_drain have not run for {node}, with the guests {', '.join(names)}."
+    return f"The hook after_drain has not run for {node}, with the guests {', '.join(names)}."

@@ -83,7 +83,7 @@ _PLAYBOOKS = {
 _FLAGS = {
     EMPTIED: "Other drains avoid: {}",
     "maintenance": "In HA maintenance mode: {}",
-    RULE_DISABLED: "HA rules that are disabled until their guests have moved: {}",
+    RULE_DISABLED: "HA rules that are disabled until their guests have migrated: {}",
     "noout": "Ceph's noout is set for: {}",
     "onboot": "Start at boot is turned off for: {}",
     HELD: "Disabled replication jobs: {}",

@@ -46,7 +46,7 @@ def _parse_network(text: str) -> str:
 def _parse_cpu_type(text: str) -> str:
     """Return a CPU type, and refuse a number of cores in its place."""
     if text.isdigit() and text != "486":
-        raise ValueError("cpu is the type of processor, so call the column cores")
+        raise ValueError("cpu is the CPU type, so call the column cores")
     return _parse_text(text)
 
 

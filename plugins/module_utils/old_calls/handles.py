@@ -47,7 +47,7 @@ def attach_with_disks(call: Call) -> dict[str, Any]:
     result = attach(call.session, others, followed, call.report, wait=params["wait"], seconds=params.get("for_seconds"))
     for place, row in disks.items():
         task = result["tasks"].pop(len(upids))
-        what = {"running": "is still moving", "done": "moved", "failed": "did not move"}[task["state"]]
+        what = {"running": "is still migrating", "done": "migrated", "failed": "did not migrate"}[task["state"]]
         summary = f"{row['disk']} of {row['vmid']} {what} from {row['source']} to {row['target']}"
         failure = {"failure": {"kind": "task_failed", "task": row["task"]}} if task["state"] == "failed" else {}
         result["guests"].insert(place, {**row, **task, **failure, "summary": summary})

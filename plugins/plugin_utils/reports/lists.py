@@ -227,7 +227,7 @@ def write_remote(path: str, result: Mapping[str, Any]) -> None:
     headline = {"msg": result["msg"].partition("\n")[0]} if "msg" in result else {}
     write_lists(
         path,
-        f"Move to {result.get('target_cluster') or 'another cluster'}",
+        f"Migration to {result.get('target_cluster') or 'another cluster'}",
         "" if headline else result["summary"],
         {
             "Guests": (

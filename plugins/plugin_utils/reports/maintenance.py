@@ -268,7 +268,7 @@ def _title(name: str) -> str:
     """Return the name of a node. Steps that only move guests are ``homing 4`` or ``renewing pve2`` in the journal."""
     if name.startswith("renewing "):
         return f"VMs of {name.partition(' ')[2]} renewed"
-    return "guests moved back" if "homing " in name else name
+    return "guests migrated back" if "homing " in name else name
 
 
 def _node(row: dict[str, Any]) -> dict[str, Any]:
@@ -283,7 +283,9 @@ def _node(row: dict[str, Any]) -> dict[str, Any]:
         move.setdefault("msg", "")
     # Who was shut down has not just stayed: it is told of once.
     why = {item["vmid"]: item for item in lists["left"]}
-    lists["stopped"] = [{"why": "it could not move", **why.get(item["vmid"], {}), **item} for item in lists["stopped"]]
+    lists["stopped"] = [
+        {"why": "it could not migrate", **why.get(item["vmid"], {}), **item} for item in lists["stopped"]
+    ]
     off = {item["vmid"] for item in lists["stopped"]}
     lists["left"] = [item for item in lists["left"] if item["vmid"] not in off]
     title = _title(row["name"])

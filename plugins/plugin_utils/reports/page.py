@@ -99,7 +99,7 @@ def explanations() -> dict[str, str]:
 def times(rate: float, observed: bool) -> str:
     """Return what estimated times are based on. :param rate: bytes per second."""
     source = "observed in recent migrations" if observed else "assumed, because no recent migration shows the speed"
-    return f"Times are based on {size(rate)}/s per move, {source}." if rate else ""
+    return f"Times are based on {size(rate)}/s per migration, {source}." if rate else ""
 
 
 @cache

@@ -20,9 +20,9 @@ from . import page, plan_picture
 
 _HOW = {
     "request": "",
-    "along": "the HA manager moves it together with another guest",
+    "along": "the HA manager migrates it together with another guest",
     "maintenance": "the HA manager chooses the target when maintenance mode starts",
-    "failback": "the HA manager moves it back",
+    "failback": "the HA manager migrates it back",
 }
 _FATES = {"stop": "is shut down during the upgrade", "holds": "blocks its node"}
 
@@ -67,7 +67,7 @@ def answer(plan: Mapping[str, Any]) -> str:
         return f"The plan cannot be carried out: {first}{more}"
     if not plan["steps"]:
         return "Nothing to do: no node needs an upgrade."
-    moves = f"{format_count(len(plan['moves']), 'move')}, {size(plan['bytes'])}"
+    moves = f"{format_count(len(plan['moves']), 'migration')}, {size(plan['bytes'])}"
     first = f"The plan can be carried out: {moves}, about {format_duration(plan['seconds'])}."
     return " ".join(filter(None, [first, interruptions(plan), *shared_nodes(plan["moves"])[:3]]))
 

@@ -51,7 +51,7 @@ def _own(step: Mapping[str, Any]) -> list[dict[str, Any]]:
         text = f"{step['node']}: its guests leave, {format_duration(step['seconds'])}"
         bars.append({"kind": "out", "start": step["start"], "seconds": step["seconds"], "text": text})
     if step["work"]:
-        what = "is upgraded and restarted" if step["kind"] == "upgrade" else "is upgraded in place"
+        what = "is upgraded and rebooted" if step["kind"] == "upgrade" else "is upgraded in place"
         text = f"{step['node']} {what}, {format_duration(step['work'])} assumed"
         begin = step["start"] + step["seconds"]
         bars.append({"kind": "work", "start": begin, "seconds": step["work"], "text": text})

@@ -49,7 +49,7 @@ def answer(result: Mapping[str, Any]) -> str:
         text = f"No blocking findings, {warnings}."
     more = moving(result)
     if summary["staying"]:
-        text += f" {summary['staying']} of {summary['guests']} guests would not move."
+        text += f" {summary['staying']} of {summary['guests']} guests would not migrate."
     if more:
         text += f" It {more}."
     fullest = peak(result["plan"], 1) if "plan" in result else ""

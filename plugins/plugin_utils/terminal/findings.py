@@ -139,7 +139,7 @@ def moving(result: Mapping[str, Any]) -> str:
     estimate = result["estimate"]
     if not estimate["seconds"]:
         return ""
-    return f"would move {size(estimate['bytes'])}, {about(estimate['seconds'], estimate)}"
+    return f"would migrate {size(estimate['bytes'])}, {about(estimate['seconds'], estimate)}"
 
 
 def counted(result: Mapping[str, Any]) -> str:

@@ -160,9 +160,11 @@ def sentence(rows: list[Mapping[str, Any]], off: Collection[int] = ()) -> str:
     if any(row["state"] == "booting" for row in rows):
         return "Temporary guests stay in the cluster. The next failover drill removes them."
     names = [label_of(row) for row in rows]
-    kind = rows[0].get("kind", "move") if rows else ""
+    kind = rows[0].get("kind", "disk move" if rows[0].get("disk") else "migration") if rows else ""
     what = f"1 {kind} continues" if len(names) == 1 else f"{len(names)} {kind}s continue"
-    continues = f"{what} in the cluster: {format_short_list(names)}." if names else "Nothing is moving now."
+    continues = (
+        f"{what} in the cluster: {format_short_list(names)}." if names else "No migration or disk move is running."
+    )
     if off:
         guests = [str(vmid) for vmid in sorted(off)]
         continues += (

@@ -313,7 +313,7 @@ class DrainRun:
         if not work.borrowed:
             direction = "away" if self.nodes else "back"
             changes |= {
-                "step": f"moving {format_count(len(moves), 'guest')} {direction}",
+                "step": f"migrating {format_count(len(moves), 'guest')} {direction}",
                 "cordoned": self.nodes,
                 "safeguards": self._safeguards_to_record(),
                 "data": serialize(OpenMoves(state.id, state.options if self.nodes else {})),
@@ -426,12 +426,12 @@ class DrainRun:
         self._started |= due
         try:
             for row in start_stopped(self.session, work.require_lease(), but=owed - due, proofs=work.proofs):
-                self.report.say(f"  {label_of(row)}  is running again; a failed move had left it off")
+                self.report.say(f"  {label_of(row)}  is running again; a failed migration had left it off")
         except TaskFailed as error:
             self._tried_on_targets |= due
             repairs.warnings.append(f"{error.message} state=returned brings it home and starts it there.")
         except PermissionDenied as error:
-            repairs.warnings.append(f"Guests that a failed move has left off cannot be started: {error.message}")
+            repairs.warnings.append(f"Guests that a failed migration has left off cannot be started: {error.message}")
         return repairs
 
     def _vmids_owed_start(self) -> set[int]:

@@ -61,7 +61,7 @@ class EarlierMoves:
             if follower.progress.hopeless_disks and follower.verdict.state is MoveState.GOING and not follower.landed:
                 moving, mirror = follower.moving, explain_hopeless_mirror(follower)
                 raise Conflict(
-                    f"The move of {moving.label} to {moving.target} began before this run, and will not end:"
+                    f"The migration of {moving.label} to {moving.target} began before this run, and will not end:"
                     f" {mirror.why}. Stop its task on {moving.source} ({moving.task}), and run this again.",
                     task=moving.task,
                 )
@@ -80,8 +80,8 @@ def await_earlier_moves(work: DrainRecord, have_ended: Callable[[], bool], timeo
         return have_ended()
 
     until = work.session.clock.monotonic() + timeout if timeout else None
-    if not wait(look, work.session.clock, until, POLL, "moves in progress"):
+    if not wait(look, work.session.clock, until, POLL, "migrations in progress"):
         raise TimedOut(
-            f"Moves that were already in progress did not end within {timeout:g} s, so no other was started. Look at"
-            " the tasks and at ha-manager status, and run this again."
+            f"Migrations that were already in progress did not end within {timeout:g} s, so no other was started. Look"
+            " at the tasks and at ha-manager status, and run this again."
         )

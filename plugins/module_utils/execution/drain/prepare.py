@@ -78,7 +78,8 @@ def resolve_guests(session: Session, request: DrainRequest) -> DrainRequest:
     managed = [guest.label for guest in excluded if guest.node == request.node and guest.managed and guest.running]
     if managed and request.maintenance:
         raise Invalid(
-            f"In maintenance mode, the HA manager would move {format_short_list(managed)}. Omit exclude or maintenance."
+            f"In maintenance mode, the HA manager would migrate {format_short_list(managed)}. Omit exclude or"
+            " maintenance."
         )
     if request.plan is None and not request.nodes:
         require_stay_matches(request.policy, seen.guests)
@@ -94,7 +95,7 @@ def prepare_drain(work: DrainRecord, request: DrainRequest, report: Report) -> P
     """
     session, plan = work.session, request.plan
     rights = read_rights(session)
-    require_privileges(rights, ["drain"], "to plan the moves")
+    require_privileges(rights, ["drain"], "to plan the migrations")
     plain_reboot = request.stops_later and "restart" not in work.record.safeguards
     request = replace(request, policy=replace(request.policy, plain_reboot=plain_reboot))
     findings: list[Finding] = []
@@ -119,7 +120,7 @@ def prepare_drain(work: DrainRecord, request: DrainRequest, report: Report) -> P
     require_right_to_relax(session, plan.moves_of(step))
     if plan.problems and plan.kind == "drain":
         if request.node in state.offline:
-            why = f"{request.node} is offline, so its guests cannot be moved: {dead_node_remedy(request.node)}."
+            why = f"{request.node} is offline, so its guests cannot be migrated: {dead_node_remedy(request.node)}."
         else:
             why = explain_refusal(plan, step.number, report, in_upgrade=work.borrowed)
         raise Blocked(why, **check_mode_result(plan, step, work.path))
@@ -161,7 +162,7 @@ def _require_safe_shutdowns(state: ClusterState, request: DrainRequest, plan: Pl
     findings = [item for item in findings if item.id not in (SERVER.id, HA_LIMIT.id)]
     if blocking := request.policy.judge.blocking(findings):
         problems = findings_as_sentences(blocking)
-        raise Blocked(f"{problems[0]} No guest was moved.", findings=[item.as_dict() for item in blocking])
+        raise Blocked(f"{problems[0]} No guest was migrated.", findings=[item.as_dict() for item in blocking])
     return [item for item in findings if item.severity is not Severity.BLOCK]
 
 
@@ -256,7 +257,7 @@ def _require_policy_kept(work: DrainRecord, request: DrainRequest, plan: Plan, s
         guests = read_resources(work.session).guests
         problems += budget_problems(guests if step.node else work.as_started(guests), policy, moves, stays)
     if problems:
-        raise Blocked(f"{problems[0]} No guest was moved.")
+        raise Blocked(f"{problems[0]} No guest was migrated.")
 
 
 def require_privileges_for(
@@ -279,7 +280,7 @@ def require_privileges_for(
     for use, vmids in group_by_key(needed).items():
         missing += missing_privileges(rights, [use], vmid=vmids, storage=sorted(storages))
     refuse_missing(
-        missing, "to move the guests, and to stop those that cannot move" if stopping else "to move the guests"
+        missing, "to migrate the guests, and to stop those that cannot migrate" if stopping else "to migrate the guests"
     )
 
 
@@ -313,7 +314,7 @@ def _refuse_if_targets_too_old(plan: Plan, step: Step, state: ClusterState) -> N
     held = [move.label for move in plan.moves if move.step == step.number and move.guest in here]
     if held:
         raise Blocked(
-            f"{step.node} has already been upgraded, and {format_short_list(held)} cannot move to a node that has not."
-            " Upgrade another node first, or create a new plan.",
+            f"{step.node} has already been upgraded, and {format_short_list(held)} cannot migrate to a node that has"
+            " not. Upgrade another node first, or create a new plan.",
             guests=held,
         )

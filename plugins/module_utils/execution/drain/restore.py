@@ -163,7 +163,7 @@ def abandon(session: Session, request: DrainRequest, report: Report = SILENT, *,
         warnings += map(_maintenance_warning, _maintenance_in_force(record, seen))
         warnings += describe_changes(session, work.record, seen).values()
         for guest, home in _guests_away(record, seen, moving_too=True):
-            why = f"it is on {guest.node}, not on {home}" if guest.node != home else f"it is moving away from {home}"
+            why = f"it is on {guest.node}, not on {home}" if guest.node != home else f"it is migrating away from {home}"
             remedy = f"ansible-playbook pve.mobility.migrate -e guests={guest.vmid} -e target={home}"
             result["left"].append({"vmid": guest.vmid, "name": guest.name, "why": why, "remedy": remedy})
             report.say(f"  {guest.label}  is not brought back: {why}")
@@ -273,7 +273,7 @@ def _move_back(
             wait_for_returning(work, request, report)
         plan = _plan_return(work, request)
     if plan.problems and plan.moves:
-        raise Blocked(f"{explain_refusal(plan, 1, report)} No guest was moved back.")
+        raise Blocked(f"{explain_refusal(plan, 1, report)} No guest was migrated back.")
 
     def last_writes() -> list[int]:
         so_far["started"] += _start_stopped_guests(work, session.retry(lambda: read_resources(session)), report, check)
@@ -296,7 +296,7 @@ def _move_back(
         still = _guests_away(work.record, Resources(guests, ()))
         vmids = {guest.vmid for guest, _home in still}
         result["left"] += [
-            {"vmid": guest.vmid, "name": guest.name, "why": f"another run or user has moved it to {guest.node}"}
+            {"vmid": guest.vmid, "name": guest.name, "why": f"another run or user has migrated it to {guest.node}"}
             for guest, _home in still
             if guest.vmid not in request.policy.exclude and all(stay.guest != guest.vmid for stay in plan.stays)
         ]
@@ -381,13 +381,13 @@ def _nothing_recorded_warning(work: DrainRecord) -> str:
     finished_here = work.path.with_name(f"{work.path.name}.old").exists()
     if not finished_here and not _would_see_earlier_drain(work) and _departed_guests(work, seen):
         raise NotFound(_no_record_message(work, "have to return"))
-    nothing = f"No guest was moved back or started: no unfinished drain of {node} is recorded."
+    nothing = f"No guest was migrated back or started: no unfinished drain of {node} is recorded."
     if not (departed := _departed_guests(work, seen, since=work.records.now() - RECENT_S)):
         return nothing
     message = (
         f"{nothing} But {format_short_list(departed)} recently left {node}. After a drain with record=file, an older"
         " token or an older release, run this where that drain ran. Otherwise use pve.mobility.migrate, or"
-        " state=restored to move nothing."
+        " state=restored to migrate nothing."
     )
     # A guest that has just returned may still be listed as stopped.
     here = (guest for guest in seen.guests if guest.node == node)

@@ -72,7 +72,7 @@ def drain_result(verdict: DrainVerdict, state: RunState, seconds: float) -> dict
     warnings = [text for entry in entries for text in entry.row.get("warnings", ())]
     warnings += verdict.warnings
     warnings += [
-        f"A failed move of {entry.move.label} left {', '.join(entry.leftovers)} behind."
+        f"A failed migration of {entry.move.label} left {', '.join(entry.leftovers)} behind."
         for entry in entries
         if entry.leftovers
     ]
@@ -125,7 +125,7 @@ def planned_guest_rows(session: Session, result: Mapping[str, Any]) -> list[dict
 
 def closing_line(result: Mapping[str, Any]) -> str:
     """Return the last line of a drain, such as ``pve1 is empty: 7 guests moved in 2 min 3 s``."""
-    moved = f"{format_count(result['summary']['moved'], 'guest')} moved"
+    moved = f"{format_count(result['summary']['moved'], 'guest')} migrated"
     took = f"in {format_duration(result['duration_s'])}"
     if not result["node"]:
         return f"{moved} back {took}"

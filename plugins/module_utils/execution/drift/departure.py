@@ -130,7 +130,7 @@ class DiskDeparture:
         if guest.name and planned.name and guest.name != planned.name:
             raise Conflict(f"{planned.vmid} was {planned.name} in the plan, and is {guest.name} now. Run this again.")
         if guest.node != planned.node:
-            raise Conflict(f"{guest.label} has moved to {guest.node} since the plan was made. Run this again.")
+            raise Conflict(f"{guest.label} has migrated to {guest.node} since the plan was made. Run this again.")
         for disk in read.config(self.run.session, guest).disks:
             if disk.key in item.keys and disk.storage not in (item.source, item.target):
                 raise Conflict(f"{disk.key} of {guest.label} is on {disk.storage} now. Run this again.")

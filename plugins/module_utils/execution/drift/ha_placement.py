@@ -57,7 +57,7 @@ def disabling_step(run: ApplyRun, rule: HaRule) -> ApplyStep:
         disable_rules(run.session, run.require_lease(), [rule.id])
 
     step = ApplyStep(
-        PLACEMENT, f"Disable the HA rule {rule.id} until its guests have moved", action, facts=("disable rule", rule)
+        PLACEMENT, f"Disable the HA rule {rule.id} until its guests have migrated", action, facts=("disable rule", rule)
     )
     run.rehearse(step, partial(_require_ha_rule_support, run))
     return step
@@ -124,7 +124,7 @@ def _writing_step(run: ApplyRun, found: FoundCluster, rule: PlacementRule, wante
     what = f"Let the HA rule {wanted.id} keep {describe_ha_rule(wanted)}"
     needs = _required_allowances(found.state, wanted)
     if MOVES in needs:
-        what += " (HA may move guests to a node of higher priority)"
+        what += " (HA may migrate guests to a node of higher priority)"
     facts = ("write rule", find_ha_rule(found.state, wanted), wanted)
     step = ApplyStep(PLACEMENT, what, partial(_write_ha_rule, run, rule, wanted), facts=facts, needs=needs)
     step.warnings += ha_warnings(found.state, rule, wanted)

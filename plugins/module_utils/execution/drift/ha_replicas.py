@@ -53,7 +53,7 @@ def _restrict_ha_to_holders(run: ApplyRun, holders: Mapping[str, tuple[str, ...]
     for sid, nodes in holders.items():
         guest = state.guest_of(sid)
         if guest is None or guest.node not in nodes or not set(nodes) <= {guest.node, *state.replicas_of(guest)}:
-            raise Conflict(f"{sid} has moved, or its jobs have changed, since the plan was made. Run this again.")
+            raise Conflict(f"{sid} has migrated, or its jobs have changed, since the plan was made. Run this again.")
     resources, rules, kind = policy.read_ha(run.session)
     judgement = plan_replica_ha_rules(holders, resources, rules)
     if judgement.contradictions:

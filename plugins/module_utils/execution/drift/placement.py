@@ -47,7 +47,7 @@ def await_moves(run: ApplyRun) -> bool:
 
     if not vmids or no_guest_is_moving():
         return False
-    wait(no_guest_is_moving, run.session.clock, run.deadline, 5.0, "guests that are moving")
+    wait(no_guest_is_moving, run.session.clock, run.deadline, 5.0, "guests that are migrating")
     return True
 
 
@@ -100,7 +100,7 @@ def placement_steps(
 def _describe_goal(broken: Sequence[PlacementRule]) -> str:
     """Return the title of a step that moves guests so that these rules hold."""
     names = format_short_list([repr(rule.name) for rule in broken])
-    return f"Move guests so that {names} {singular_or_plural(broken, 'holds', 'hold')}"
+    return f"Migrate guests so that {names} {singular_or_plural(broken, 'holds', 'hold')}"
 
 
 def _why_unmovable(run: ApplyRun, rule: PlacementRule) -> str:
@@ -143,19 +143,19 @@ def _move_step(run: ApplyRun, plan: Plan) -> ApplyStep:
     routes = {move.label: (move.source, move.target, move.mode) for move in plan.moves}
     step = ApplyStep(
         PLACEMENT,
-        f"Move {join_with_and(moves)}",
+        f"Migrate {join_with_and(moves)}",
         partial(_move, run, plan),
         facts=("move guests", routes, run.policy.judge.storage_map),
         needs=frozenset({MOVES, STOPS} if restarted else {MOVES}),
         why=plan_refusal_message(plan) if plan.problems else "",
         warnings=[
-            f"Moving {move.label} warns of {join_with_and(move.warnings)}." for move in plan.moves if move.warnings
+            f"Migrating {move.label} warns of {join_with_and(move.warnings)}." for move in plan.moves if move.warnings
         ],
         bytes=sum(move.bytes for move in plan.moves),
         seconds=plan.seconds,
     )
     run.rehearse(
-        step, lambda: require_privileges(read_rights(run.session), ["drain"], "to move guests", vmid=_targets(plan))
+        step, lambda: require_privileges(read_rights(run.session), ["drain"], "to migrate guests", vmid=_targets(plan))
     )
     return step
 
@@ -215,7 +215,7 @@ def _replan_reviewed_moves(run: ApplyRun, reviewed: Plan) -> Plan:
     if where != targets:
         raise Conflict("The guests can no longer go to the nodes of the plan. Run this again.")
     if _restarted_containers(plan) - _restarted_containers(reviewed):
-        raise Conflict("A container that has to move was started since the plan was made. Run this again.")
+        raise Conflict("A container that has to migrate was started since the plan was made. Run this again.")
     # Another target was not reviewed.
     return replace(plan, moves=tuple(replace(move, others=()) for move in plan.moves))
 

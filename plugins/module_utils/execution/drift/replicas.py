@@ -103,11 +103,11 @@ class ReplicaSteps:
         guest, rule = item.guest, item.rule
         if guest.maybe_moved_away:
             return (
-                f"{guest.label} is off and locked, like the source of a move to another cluster. If it runs there,"
-                " take it out of the file with pve.mobility.export and update=true."
+                f"{guest.label} is off and locked, like the source of a migration to another cluster. If it runs there,"
+                " remove it from the file with pve.mobility.export and update=true."
             )
         if rule is not None and item.outside:
-            return f"{guest.node} is in none of the sets of '{rule.name}'. Move the guest, or add a set."
+            return f"{guest.node} is in none of the sets of '{rule.name}'. Migrate the guest, or add a set."
         if guest.vmid in self.found.homes and rule is not None and guest.node not in rule.replicas(guest.node):
             return "Maintenance has taken it to a node without a replica. Finish that first: see pve.mobility.status."
         return ""
@@ -282,7 +282,7 @@ def _why_plan_is_outdated(found: FoundCluster, planned: Replicas, now: Replicas,
     more_removed = removes and set(now.extra) - set(planned.extra)
     more_written = {*now.missing, *now.changed} - {*planned.missing, *planned.changed}
     if more_removed or more_written:
-        return f"{guest.label} has moved, or its jobs have changed, since the plan was made. Run this again."
+        return f"{guest.label} has migrated, or its jobs have changed, since the plan was made. Run this again."
     return ""
 
 
@@ -398,7 +398,7 @@ def _describe_unfinished_job(run: ApplyRun, job: ReplicationJob) -> str:
     what = f"The removal of the copy on {job.target}" if job.removing else f"The first copy on {job.target}"
     if job.fail_count:
         return f"{what} failed: {read_failure(run.session, job).with_cure}"
-    return f"{what} is not complete yet. Proxmox VE goes on with it; replication_audit shows when it is."
+    return f"{what} is not complete yet. Proxmox VE continues it; replication_audit shows when it is."
 
 
 def _remove_all(run: ApplyRun, item: Replicas) -> str:

@@ -158,7 +158,9 @@ def _check_targets(found: FoundCluster, wanted: Wanted) -> None:
     known = {*found.definitions, *(want.id for want in wanted.storages or ())}
     for name, target in wanted.absent.items():
         if name in found.definitions and name not in found.zfs:
-            raise Invalid(f"zfs_storage_standard.{name} is no ZFS storage. Empty it with pve.mobility.drain_storage.")
+            raise Invalid(
+                f"zfs_storage_standard.{name} is not a ZFS storage. Drain it with pve.mobility.drain_storage."
+            )
         if name in found.zfs and target and target not in known:
             about = f"zfs_storage_standard.{name}: move_to"
             raise Invalid(f"{about} names {target}, which is not a storage.{suggest_name(target, known)}")

@@ -206,7 +206,7 @@ class Update:
                 if not exported:
                     exported = exported_part if len(kept) == 1 else None
             if placement_rule is not None and exported is None and not rule_holds(self.seen.found, placement_rule):
-                self.notes.append(f"'{name}' stays, although it does not hold. pve.mobility.apply moves the guests.")
+                self.notes.append(f"'{name}' stays, although it does not hold. pve.mobility.apply migrates the guests.")
             rules.append(self._follow_ha_rule(rule, name, kept, exported))
         if self.seen.wanted.exact:
             rules += of_ha.values()

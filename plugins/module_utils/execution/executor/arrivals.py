@@ -64,7 +64,9 @@ class Arrivals:
         self._notice = self._notice or WaitNotice(clock, clock.monotonic())
         what = f"{format_short_list(expected)} to arrive on {', '.join(self.nodes)}"
         if self._notice.waited > PATIENCE_S:
-            raise TimedOut(f"Waited {format_duration(PATIENCE_S)} for {what}. Run this again when that move has ended.")
+            raise TimedOut(
+                f"Waited {format_duration(PATIENCE_S)} for {what}. Run this again when that migration has ended."
+            )
         self._notice.waiting_for(what)
         return False
 

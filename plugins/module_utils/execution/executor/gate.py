@@ -182,4 +182,6 @@ def shorten_refusal(refusal: Blocked, guest: Guest, targets: tuple[str, ...], ac
     if len(targets) < 3 or not causes:
         return refusal
     why = "{message} ({id}); {remedy}".format_map(causes[0])
-    return Blocked(f"{guest.label} cannot move to {targets[0]}{and_more(len(targets) - 1)}: {why}.", **refusal.details)
+    return Blocked(
+        f"{guest.label} cannot migrate to {targets[0]}{and_more(len(targets) - 1)}: {why}.", **refusal.details
+    )

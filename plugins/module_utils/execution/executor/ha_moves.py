@@ -126,7 +126,7 @@ class HaMoves:
         for move in self.moves.values():
             if move.hopeless:
                 why, times = move.causes.most_common(1)[0]
-                sentences.append(f"The HA manager has failed {times} times to move {move.guest.label}: {why}.")
+                sentences.append(f"The HA manager has failed {times} times to migrate {move.guest.label}: {why}.")
         return " ".join(sentences)
 
     def look(self, moving: Collection[Service], services: Iterable[Service]) -> None:
@@ -180,7 +180,7 @@ class HaMoves:
             move.row = outcome.success_values(follower) | {"state": "moved", "mode": follower.moving.mode}
             self.report.show([move.as_row() | {"state": "done"}])
         elif error.details.get("died"):
-            harm = f"{move.guest.label} died of its live move to {follower.moving.target}"
+            harm = f"{move.guest.label} crashed in its live migration to {follower.moving.target}"
             move.row = {"state": "failed", "msg": error.message, "harm": harm, "mode": follower.moving.mode}
             move.row["task"] = follower.moving.task
             self.report.show([move.as_row()])

@@ -102,8 +102,8 @@ def _why_disabled(rule: HaRule, together: list[Guest], giving_up: bool) -> str:
     first = [guest.label for guest in together if guest.node == together[0].node]
     then = f"run: ha-manager rules set {rule.type} {rule.id} --delete disable" if giving_up else "run this again."
     return (
-        f"The HA rule {rule.id} stays disabled, because {format_short_list(first)} share {together[0].node}. Move them"
-        f" apart with pve.mobility.migrate, then {then}"
+        f"The HA rule {rule.id} stays disabled, because {format_short_list(first)} share {together[0].node}. Migrate"
+        f" them apart with pve.mobility.migrate, then {then}"
     )
 
 

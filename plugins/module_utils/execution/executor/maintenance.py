@@ -123,7 +123,7 @@ def _give_up(session: Session, request: MaintenanceRequest, host: Host | None, m
     except MobilityError as error:
         return f"It keeps trying, because maintenance mode could not be switched back: {error.message}"
     if moves.dead:
-        moves.call_off("live moves kill VMs")
+        moves.call_off("live migrations kill VMs")
     moves.call_off_hopeless()
     if not _await_switch_back(session, back, host, moves):
         state = "active" if back.active else "inactive"
@@ -293,7 +293,7 @@ def _await_switch(session: Session, request: MaintenanceRequest, until: float | 
         return now - calm_since >= CALM
 
     direction = "off" if request.active else "back to"
-    what = f"the HA manager to move its guests {direction} {request.node}"
+    what = f"the HA manager to migrate its guests {direction} {request.node}"
     if wait(is_finished, session.clock, until, POLL, what) and seen is not None:
         return seen
     raise _timeout_error(seen, request)

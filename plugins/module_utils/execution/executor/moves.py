@@ -339,7 +339,9 @@ class StepMoves:
             leftovers=[*entry.leftovers, *error.details.get("leftovers", ())],
         )
         if error.details.get("died"):
-            self.state.change(entry, row={"harm": f"{entry.move.label} died of its live move to {entry.target}"})
+            self.state.change(
+                entry, row={"harm": f"{entry.move.label} crashed in its live migration to {entry.target}"}
+            )
             self._limit_harm(entry)
         self._news.append(
             {**entry.common_row_fields(), "state": "missed", "target": failed_targets[0], "msg": cause(error.message)}
@@ -364,7 +366,7 @@ class StepMoves:
     def _limit_harm(self, harmed: DrainMove) -> None:
         """Report a guest that has failed, and call off the live moves that are in the same danger."""
         ended = self.casualties.end_of_live_moves
-        what = "No more VMs are moved live" if ended else f"No more guests are sent to {harmed.target}"
+        what = "No more VMs are migrated live" if ended else f"No more guests are sent to {harmed.target}"
         harm = harmed.harm or harmed.no_start
         self.report.say(f"  {harm}. {what}.", "red")
         for follower in self.followers.values():
@@ -486,16 +488,16 @@ class StepMoves:
                 self.trial.note_passed(trial)
         closed, ended = self.casualties.closed, self.casualties.end_of_live_moves
         if ended and guest.type == "qemu" and guest.running and shows_no_move(guest):
-            message = f"{guest.label} is not moved: {ended.with_remedy}."
+            message = f"{guest.label} is not migrated: {ended.with_remedy}."
             entry.error = Blocked(message, findings=[ended.as_dict()])
             self._give_up(entry, message)
         elif targets[0] in closed:
             refusal = Blocked(f"{guest.label} is not sent to {targets[0]}: {closed[targets[0]]}.")
             self._handle_failure(entry, refusal, targets[:1])
         elif entry.move.mode is Mode.ONLINE and (unseen := self.casualties.unseen):
-            self._postpone(entry, f"it is not known yet whether {unseen[0].move.label} has survived its move")
+            self._postpone(entry, f"it is not known yet whether {unseen[0].move.label} has survived its migration")
         elif first := self.trial.awaited(entry, targets[0]):
-            self._postpone_without_limit(entry, f"{first.move.label} is the first to move to a new QEMU")
+            self._postpone_without_limit(entry, f"{first.move.label} is the first to migrate to a new QEMU")
         else:
             return tuple(name for name in targets if name not in closed and not self.trial.awaited(entry, name))
         return ()
@@ -520,7 +522,7 @@ class StepMoves:
             self.report.findings(item.as_dict() for item in new)
             self._require_lease(FRESH_S)
             if version := self.trial.untried_version(entry, moving.target):
-                self.report.say(f"  {moving.label}  is the first to move to QEMU {version}; other VMs wait for it")
+                self.report.say(f"  {moving.label}  is the first to migrate to QEMU {version}; other VMs wait for it")
             self.state.change(entry, target=moving.target, asked=True)
             self._record_changes(decision.facts)
             if moving.discs:
@@ -558,7 +560,7 @@ class StepMoves:
 
     def _handle_left_off(self, entry: DrainMove, moving: MoveHandle) -> None:
         """Handle a container that a failed move has shut down. HA starts its own again, and then they can go on."""
-        why = f"{moving.label} was shut down by a move that failed, and is off on {moving.source}"
+        why = f"{moving.label} was shut down by a migration that failed, and is off on {moving.source}"
         if entry.failed:
             why += f": {cause(next(iter(entry.failed.values())))}"
         if moving.ha:
@@ -571,7 +573,8 @@ class StepMoves:
         left = sum(entry.open for entry in self.state.entries.values()) - len(self.followers)
         where = self.state.node or "the guests"
         return TimedOut(
-            f"The work on {where} did not end within {timeout:g} s, with {format_count(len(self.followers), 'move')}"
+            f"The work on {where} did not end within {timeout:g} s, with"
+            f" {format_count(len(self.followers), 'migration')}"
             f" still in progress and {left} not started. Run this again to resume.",
             journal=str(self.state.journal.path),
         )

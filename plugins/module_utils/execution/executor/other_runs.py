@@ -136,9 +136,9 @@ class OtherRuns:
         guests = ", ".join(sorted({task.id for task in fresh}, key=int))
         nodes = " and ".join(self.sources)
         return Conflict(
-            f"Another run or user is also moving guests away from {nodes} (most recently {guests}, {fresh[0].upid})."
-            " This run does not start any more moves. Moves in progress continue. Wait until the other run has"
-            " finished, then run this again.",
+            f"Another run or user is also migrating guests away from {nodes} (most recently {guests}, {fresh[0].upid})."
+            " This run does not start any more migrations. Migrations in progress continue. Wait until the other run"
+            " has finished, then run this again.",
             tasks=[task.upid for task in fresh],
         )
 

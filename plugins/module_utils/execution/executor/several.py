@@ -148,7 +148,7 @@ class _BatchMove:
             try:
                 self._refuse_beforehand(guest)
             except MobilityError as error:
-                self.report.say(f"  {guest.label}  was not moved: {error.message}", "red")
+                self.report.say(f"  {guest.label}  was not migrated: {error.message}", "red")
                 add_unmoved_guest_details(error, guest)
                 rows[guest.vmid] = _failed_row({}, error)
         guests = [guest for guest in self.guests if guest.vmid not in rows]
@@ -173,7 +173,7 @@ class _BatchMove:
         :raises Blocked: a finding about the cluster blocks the move, or no order of moves can keep a budget.
         """
         if shows_no_move(guest) and guest.node not in self.state.offline:
-            what = f"{guest.label} cannot move"
+            what = f"{guest.label} cannot migrate"
             refuse_blocking(what, self._findings_for(guest.vmid), self.request.accept, self.request.preflight)
             require_budgets(self.seen, self.policy, guest, default_move_mode(guest, guest.running))
 
@@ -188,7 +188,7 @@ class _BatchMove:
             try:
                 rows[move.guest] = run(self.session, request, self.report, check=True, around=around)
             except MobilityError as error:
-                self.report.say(f"  {move.label}  cannot be moved: {error.message}", "red")
+                self.report.say(f"  {move.label}  cannot be migrated: {error.message}", "red")
                 rows[move.guest] = _failed_row({}, error)
         return rows
 
@@ -260,9 +260,9 @@ def _guest_result(entry: DrainMove, unfinished: MobilityError) -> Result:
         diff = {"before": {"node": move.source}, "after": {"node": node}}
         return base | facts | {"changed": moved, "moved": moved, "node": node, "diff": diff}
     if entry.open:
-        error = type(unfinished)(f"{move.label} was not moved: {unfinished.message.rstrip('.')}. Run this again.")
+        error = type(unfinished)(f"{move.label} was not migrated: {unfinished.message.rstrip('.')}. Run this again.")
     else:
-        error = entry.error or TaskFailed(entry.row.get("msg") or f"{move.label} was deleted before it could move.")
+        error = entry.error or TaskFailed(entry.row.get("msg") or f"{move.label} was deleted before it could migrate.")
     return _failed_row(base | {"changed": entry.started, "lost": []}, error)
 
 
@@ -293,7 +293,7 @@ def _combined_result(rows: list[Result]) -> Result:
         "warnings": [text for row in rows for text in row.get("warnings", ())],
     }
     if failed := [row for row in rows if row.get("failed")]:
-        what = "have failed" if any(row["moved"] or row["failure"].get("died") for row in failed) else "did not move"
+        what = "have failed" if any(row["moved"] or row["failure"].get("died") for row in failed) else "did not migrate"
         dead = [row["msg"] for row in failed if row["failure"].get("died")]
         causes = " ".join(dead) or failed[0]["msg"]
         result |= _failure_fields(TaskFailed(f"{len(failed)} of {len(rows)} guests {what}: {causes}"))

@@ -302,11 +302,11 @@ def _require_isolated_bridge(session: Session, request: DrillRequest, trials: Co
 
 
 def _summary(rows: list[dict[str, Any]]) -> str:
-    """Return a sentence with how many guests have booted, started without proof or failed."""
+    """Return a sentence with how many guests have booted, started without a health check or failed."""
     found = Counter(row["state"] for row in rows)
     if found["planned"]:
         return f"{found['planned']} of {format_count(len(rows), 'guest')} would be started from replicas."
-    more = f", {found['started']} started without proof" if found["started"] else ""
+    more = f", {found['started']} started without a health check" if found["started"] else ""
     if found["failed"]:
         more += f", {found['failed']} failed"
     return f"{found['booted']} of {format_count(len(rows), 'guest')} booted from replicas{more}."

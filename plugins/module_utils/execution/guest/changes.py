@@ -76,7 +76,7 @@ def describe_changes(session: Session, record: WorkRecord, seen: Resources | Non
             different = _differences(read.config(session, guest), changes)
         except ApiError as error:
             log_ignored(error)
-            different = "it could not be read whether it has the discs and storages that it had"
+            different = "it could not be read whether it has the ISOs and storages that it had"
         if different:
             found[guest.vmid] = f"{guest.label} is on {guest.node}, and {different}."
     return found

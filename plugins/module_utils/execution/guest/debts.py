@@ -69,7 +69,7 @@ def review_all(
     found = []
     for record in records:
         void = {debt: why for debt in _guests_of(record) if (why := _why_void(debt, guests.get(debt.vmid), occupants))}
-        notes = {debt.vmid: f"The {record.title} neither starts nor moves {why}." for debt, why in void.items()}
+        notes = {debt.vmid: f"The {record.title} neither starts nor migrates {why}." for debt, why in void.items()}
         rest = pending_undo.without_guests(record, void)
         # A recovery only moves guests to its own node.
         if record.kind != recovery.KIND:
@@ -120,6 +120,6 @@ def _why_void(debt: RecordedGuest, guest: Guest | None, occupants: Occupants) ->
     if sameness is Sameness.ANOTHER:
         return f"{guest.label}: it is another guest than the one that had this ID on {debt.node}"
     return (
-        f"{guest.label}: it may be another guest than the one on {debt.node}. If it is the same, start or move it"
+        f"{guest.label}: it may be another guest than the one on {debt.node}. If it is the same, start or migrate it"
         " yourself"
     )

@@ -92,7 +92,7 @@ def _change_discs(session: Session, guest: Guest, values: Mapping[str, Any], wan
         session.put(f"{guest.path}/config", {**lines, "digest": values.get("digest")})
     if unchanged := _drives_without(read.config(session, guest), wanted):
         raise TaskFailed(
-            f"The disc in {', '.join(unchanged)} of {guest.label} was not changed. Look at its hardware for a pending"
+            f"The ISO in {', '.join(unchanged)} of {guest.label} was not changed. Look at its hardware for a pending"
             " change, and run this again."
         )
 

@@ -36,7 +36,7 @@ def note_failed_guests(records: Records, ends: Iterable[GuestEnd]) -> list[str]:
         with records.acquire(REMINDER, NoteKind.GUESTS_DOWN.subject(), take_over=True, discard=True) as lease:
             earlier = still_down(session, [lease.previous] if lease.previous else [], read_resources(session))
             kept = [RecordedGuest(guest.vmid, guest.node) for guest in earlier]
-            lease.save(step="guests have failed after their move", stopped=merge_recorded_guests(failed, kept))
+            lease.save(step="guests have failed after their migration", stopped=merge_recorded_guests(failed, kept))
     except MobilityError as error:
         return [f"status will not name the guests that have failed, because that could not be noted: {error.message}"]
     return []

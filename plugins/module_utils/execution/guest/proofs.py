@@ -89,7 +89,7 @@ class Proofs:
         """
         if labels := [guest.label for guest in guests if not self.is_possible(guest)]:
             raise Unsupported(
-                f"The proof cannot be checked for {format_short_list(labels)}, because the API runs nothing in"
+                f"The health check (proof) cannot run for {format_short_list(labels)}, because the API runs nothing in"
                 " containers. Give HOST:PORT, or use proof_by_tag."
             )
 
@@ -110,7 +110,7 @@ class Proofs:
             rights = read_rights(session)
             # Proxmox VE 8 has only this privilege for the guest agent.
             if others := [vmid for vmid in vmids if not rights.may(f"/vms/{vmid}", "VM.Monitor")]:
-                require_privileges(rights, ["migrate.proof"], "to run the proof in a VM", vmid=others)
+                require_privileges(rights, ["migrate.proof"], "to run the health check in a VM", vmid=others)
         return self.read(session, [guest for guest in guests if is_address(self.of(guest))])
 
     def read(self, session: Session, guests: Iterable[Guest], *, patient: bool = False) -> list[Guest]:
@@ -141,7 +141,7 @@ class Proofs:
             # A proof in a VM is a POST, but changes nothing.
             written = session.written.made
             try:
-                wait(look, session.clock, None, 1.0, "the proofs of guests")
+                wait(look, session.clock, None, 1.0, "the health checks of guests")
             finally:
                 session.written.made = written
         return sorted(failing, key=lambda guest: guest.vmid)
@@ -169,7 +169,7 @@ class Proofs:
         try:
             problem = (yield from boot.watch(cluster.session.clock.monotonic())).problem
         except PermissionDenied as error:
-            message = f"The proof of {guest.label} cannot be read. {error.message}"
+            message = f"The health check of {guest.label} cannot be read. {error.message}"
             facts = {"guest": guest.vmid, "node": guest.node, "proof": proof, "retry": False}
             raise TaskFailed(message, privileges=["VM.GuestAgent.Unrestricted"], **facts) from None
         except TaskFailed as error:
@@ -187,6 +187,6 @@ def failed_before_warning(guests: Sequence[Guest]) -> str:
     labels = format_short_list([guest.label for guest in guests], 20)
     they_count = singular_or_plural(guests, "it counts", "they count")
     return (
-        f"The proof already failed before the work for {labels}. That stops nothing, but {they_count} as down for"
-        " max_down."
+        f"The health check (proof) already failed before the run for {labels}. That stops nothing, but {they_count} as"
+        " down for max_down."
     )

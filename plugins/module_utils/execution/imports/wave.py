@@ -252,7 +252,7 @@ def _summary(rows: Sequence[Mapping[str, Any]], size: int, rate: float, check: b
         time = f"{format_size(size)}, about {format_duration(size / rate)} at {rate / 1e6:.0f} MB/s"
         cannot = f" {found['failed']} cannot be imported." if found["failed"] else ""
         return f"{found['planned']} of {format_count(len(rows), 'VM')} would be imported: {time}.{cannot}"
-    without = f", {found['imported']} imported without proof" if found["imported"] else ""
+    without = f", {found['imported']} imported without a health check" if found["imported"] else ""
     if found["stopped"]:
         without += f", {found['stopped']} imported earlier and stopped since"
     failed = f", {found['failed']} not imported" if found["failed"] else ""

@@ -165,7 +165,7 @@ def _expand_selectors(session: Session, wanted: list[Any]) -> list[Any]:
 
 
 def _describe_idle(guest: Guest) -> str:
-    return f"is on {guest.node}; nothing moves it"
+    return f"is on {guest.node}; nothing migrates it"
 
 
 def _guest_result_row(move: MoveFollower | Guest, error: MobilityError | None, look: ClosingLook) -> dict[str, Any]:
@@ -182,8 +182,10 @@ def _guest_result_row(move: MoveFollower | Guest, error: MobilityError | None, l
     if error is not None:
         return row | {"state": "failed", "msg": error.message, "summary": error.message, "failure": error.failure()}
     if not move.over:
-        return row | {"summary": f"{moving.label} is still moving from {moving.source} to {moving.target}"}
+        return row | {"summary": f"{moving.label} is still migrating from {moving.source} to {moving.target}"}
     ended = end.added_to(outcome.success_values(move)) | {"changed": True}
     paused = format_downtime({**ended, "type": moving.type})
     took = f"{ended['duration_s']:.0f} s"
-    return row | ended | {"summary": f"{moving.label} moved from {moving.source} to {moving.target} in {took}{paused}"}
+    return (
+        row | ended | {"summary": f"{moving.label} migrated from {moving.source} to {moving.target} in {took}{paused}"}
+    )

@@ -104,7 +104,7 @@ class MoveFollower(MoveObserver):
                 # The next poll asks again.
                 return
             except ApiError as error:
-                self.notes.append(f"The move of {self.moving.label} could not be cancelled: {error.message}")
+                self.notes.append(f"The migration of {self.moving.label} could not be cancelled: {error.message}")
             else:
                 self.called_off = self._danger
         self._danger = ""
@@ -134,7 +134,7 @@ class MoveFollower(MoveObserver):
             # The next poll asks again.
             return
         except ApiError as error:
-            self.notes.append(f"The move of {moving.label} could not be cancelled for max_pause: {error.message}")
+            self.notes.append(f"The migration of {moving.label} could not be cancelled for max_pause: {error.message}")
         else:
             moving.cancelled_at_ms = self.progress.allowed_pause_ms or 0
 
@@ -188,7 +188,7 @@ class MoveFollower(MoveObserver):
             "progress": self.progress.values(),
         }
         if self._proving is not None and not self.over:
-            row["waiting_for"] = f"the proof {moving.proof}"
+            row["waiting_for"] = f"the health check {moving.proof}"
         elif self.waiting_for and not self.over:
             row["waiting_for"] = self.waiting_for
         if self.over:

@@ -210,7 +210,7 @@ def await_target(session: Session, moving: MoveHandle) -> None:
         session.clock,
         session.clock.monotonic() + SHUTDOWN,
         2.0,
-        f"{moving.label} to shut down for its move",
+        f"{moving.label} to shut down for its migration",
     )
 
 

@@ -178,7 +178,7 @@ def _carry_out(
     if (moving := decision.moving) is None:
         return finish_without_move(session, decision.guest, result, check=check)
     if moving.restarted_by_us and not wait:
-        raise Unsupported(f"{moving.label} has to be started after its move, so mode restart needs wait: true.")
+        raise Unsupported(f"{moving.label} has to be started after its migration, so mode restart needs wait: true.")
     if decision.facts is not None:
         try:
             require_rights_for_way(session, decision.facts)
@@ -268,7 +268,7 @@ def require_budgets(seen: Resources, policy: Policy, guest: Guest, mode: Mode) -
     restarting = [guest.vmid] if mode is Mode.RESTART else []
     problem = next(iter(budget_refusals(seen.guests, policy, [restarting])), None)
     if problem is not None:
-        raise Blocked(f"{guest.label} was not moved. {problem}")
+        raise Blocked(f"{guest.label} was not migrated. {problem}")
 
 
 def check_sync_and_storage_rights(

@@ -78,16 +78,16 @@ def success_values(follower: MoveObserver) -> dict[str, Any]:
     if moving.max_pause_ms and (progress.downtime_ms or 0) > moving.max_pause_ms:
         warnings.append(
             f"{moving.label} was paused for {progress.downtime_ms} ms, longer than max_pause"
-            f" ({moving.max_pause_ms} ms): the move ended before it could be cancelled."
+            f" ({moving.max_pause_ms} ms): the migration ended before it could be cancelled."
         )
     elif progress.allowed_pause_ms and not moving.max_pause_ms:
         warnings.append(
-            f"The move of {moving.label} only converged after Proxmox VE had raised the allowed pause to"
-            f" {progress.allowed_pause_ms} ms. Set max_pause to cancel such moves."
+            f"The migration of {moving.label} only converged after Proxmox VE had raised the allowed pause to"
+            f" {progress.allowed_pause_ms} ms. Set max_pause to cancel such migrations."
         )
     if verdict.problem:
         warnings.append(
-            "The guest was moved, but the task then reported a problem:"
+            "The guest was migrated, but the task then reported a problem:"
             f" {verdict.why or tasks.failure_cause(follower.lines, follower.exitstatus)}"
             f" (log of {moving.task})."
         )
@@ -168,7 +168,7 @@ def failed_move_error(follower: MoveObserver, verdict: MoveVerdict) -> MobilityE
     if target_lost:
         why = f"{moving.target} went offline: {why}"
     return TaskFailed(
-        f"The move of {moving.label} to {moving.target} failed: {why.rstrip('.')}{task}. {where}{rest}",
+        f"The migration of {moving.label} to {moving.target} failed: {why.rstrip('.')}{task}. {where}{rest}",
         task=moving.task,
         log_tail=tasks.tail(follower.lines),
         **facts,
@@ -181,7 +181,7 @@ def endless_mirror_error(follower: MoveObserver, refusal: ApiError) -> TaskFaile
     mirror = explain_hopeless_mirror(follower)
     where, facts = _locate_guest(follower, over=False)
     return TaskFailed(
-        f"The move of {moving.label} to {moving.target} failed: {mirror.why}, and it could not be cancelled"
+        f"The migration of {moving.label} to {moving.target} failed: {mirror.why}, and it could not be cancelled"
         f" (task {moving.task}). {refusal.message} {where} Stop the task on {moving.source}. {mirror.advice}",
         task=moving.task,
         retry=False,
@@ -223,7 +223,7 @@ def ha_refusal_error(follower: MoveObserver, task: str, lines: list[str], exitst
     where, facts = _locate_guest(follower)
     why = tasks.failure_cause(lines, exitstatus).rstrip(".")
     return Blocked(
-        f"The HA manager refuses to move {follower.moving.label} to {follower.moving.target}: {why}. {where}",
+        f"The HA manager refuses to migrate {follower.moving.label} to {follower.moving.target}: {why}. {where}",
         **(facts | {"task": task, "log_tail": tasks.tail(lines)}),
     )
 
@@ -241,7 +241,7 @@ def lost_contact_error(follower: MoveObserver, silence: MobilityError) -> Lost:
     moving = follower.moving
     where, facts = _locate_guest(follower, over=False)
     return Lost(
-        f"The move of {moving.label} to {moving.target} could not be followed for {OUTAGE:.0f} s"
+        f"The migration of {moving.label} to {moving.target} could not be followed for {OUTAGE:.0f} s"
         f" ({silence.message.rstrip('.')}). It may continue; run this again to resume. {where}",
         task=moving.task,
         **facts,
@@ -263,7 +263,7 @@ def _explain_ha_override(follower: MoveObserver, node: str) -> str:
     names = [f"HA group {rule.id}" if rule.group else f"HA rule {rule.id}" for rule in found]
     cause = f"because of {' and '.join(names)}" if names else f"({_WHY_OVERRULED})"
     direction = "back" if node == moving.source else "on"
-    return f"the HA manager moved it {direction} to {node} {cause}"
+    return f"the HA manager migrated it {direction} to {node} {cause}"
 
 
 def _cancel_and_wait(follower: MoveObserver) -> str:
@@ -277,7 +277,7 @@ def _cancel_and_wait(follower: MoveObserver) -> str:
     moving.still_since = None
     clock = follower.session.clock
     with ignoring(MobilityError):
-        until, what = clock.monotonic() + CANCELLING, f"the cancelled move of {moving.label} to end"
+        until, what = clock.monotonic() + CANCELLING, f"the cancelled migration of {moving.label} to end"
         wait(lambda: follower.observe().state is not MoveState.GOING, clock, until, POLL, what)
     return ""
 
@@ -292,7 +292,7 @@ def handle_timeout(follower: MoveObserver, timeout: float, cancel: bool) -> None
     if not cancel or moving.task is None or refused:
         where, facts = _locate_guest(follower, over=False)
         raise TimedOut(
-            f"The move of {moving.label} to {moving.target} did not end within {timeout:g} s. It continues;"
+            f"The migration of {moving.label} to {moving.target} did not end within {timeout:g} s. It continues;"
             f" run this again to resume. {where}{refused}",
             task=moving.task,
             **facts,
@@ -303,7 +303,7 @@ def handle_timeout(follower: MoveObserver, timeout: float, cancel: bool) -> None
     fate = " and was cancelled" if ended else ". It was told to cancel, but its end was not seen: run this again"
     where, facts = _locate_guest(follower, over=ended)
     raise TimedOut(
-        f"The move of {moving.label} to {moving.target} did not end within {timeout:g} s{fate}. {where}",
+        f"The migration of {moving.label} to {moving.target} did not end within {timeout:g} s{fate}. {where}",
         task=moving.task,
         log_tail=tasks.tail(follower.lines),
         **facts,
@@ -340,7 +340,7 @@ def _describe_leftovers(lock: str | None, left: MoveLeftovers) -> str:
         return "no lock and no leftover disk remain"
     held = f"a lock remains ({lock})" if lock else "no lock remains"
     if left.volumes:
-        source = f" (according to the log of the move, because {left.unseen})" if left.unseen else ""
+        source = f" (according to the log of the migration, because {left.unseen})" if left.unseen else ""
         return f"{held}; left behind: {', '.join(left.volumes)}{source}"
     if not left.unseen:
         return f"{held}; no leftover disk"

@@ -206,7 +206,7 @@ def _require_arrival_finished(session: Session, guest: Guest) -> None:
     for task in move_tasks_on_other_nodes(session, guest):
         if tasks.status(session, task).running:
             raise Locked(
-                f"{guest.label} is still arriving on {guest.node}: wait until its move from {task.node} has ended."
+                f"{guest.label} is still arriving on {guest.node}: wait until its migration from {task.node} has ended."
             )
 
 
@@ -227,7 +227,7 @@ def _decide(session: Session, request: MoveRequest, around: MoveContext, guest: 
     home = around.seen.node(guest.node)
     if home is not None and home.status == "offline":
         raise NodeUnreachable(
-            f"{guest.label} is on {guest.node}, which is offline, so it cannot be moved:"
+            f"{guest.label} is on {guest.node}, which is offline, so it cannot be migrated:"
             f" {dead_node_remedy(guest.node)}.",
             node=guest.node,
         )
@@ -255,16 +255,16 @@ def _adopt(session: Session, request: MoveRequest, guest: Guest, moving: MoveHan
     status = "unknown" if guest.type == "lxc" or moving.ha else guest.status
     if not moving.target:
         raise Conflict(
-            f"{guest.label} is already being moved, and the target is unknown. Run this again when the move has"
+            f"{guest.label} is already being migrated, and the target is unknown. Run this again when the migration has"
             " finished.",
             task=moving.task,
             status=status,
         )
     if moving.target not in request.targets:
-        balancer = " If HA's balancer keeps moving it, turn off ha-auto-rebalance." if moving.ha else ""
+        balancer = " If HA's balancer keeps migrating it, turn off ha-auto-rebalance." if moving.ha else ""
         raise Conflict(
-            f"{guest.label} is already moving from {moving.source} to {moving.target}, not to"
-            f" {' or '.join(request.targets)}: wait until that move has finished.{balancer}",
+            f"{guest.label} is already migrating from {moving.source} to {moving.target}, not to"
+            f" {' or '.join(request.targets)}: wait until that migration has finished.{balancer}",
             source=moving.source,
             target=moving.target,
             task=moving.task,
@@ -457,7 +457,7 @@ def _blocked_error(guest: Guest, request: MoveRequest, judged: list[tuple[MoveFa
     where = " nor to ".join(facts.target.name for facts, _findings in judged)
     how = " while it runs" if judged[0][0].live else ""
     return Blocked(
-        f"{guest.label} cannot move from {guest.node} to {where}{how}. {'. '.join(parts)}.{_offer(request, judged)}",
+        f"{guest.label} cannot migrate from {guest.node} to {where}{how}. {'. '.join(parts)}.{_offer(request, judged)}",
         findings=[item.as_dict() for item in everything],
         node=guest.node,
     )
@@ -474,5 +474,5 @@ def _offer(request: MoveRequest, judged: list[tuple[MoveFacts, list[Finding]]]) 
             ways.append(([*eject, "mode=restart"], replace(without_discs, mode=Mode.RESTART)))
         for options, changed in ways:
             if not blocking(judge_move(changed)):
-                return f" Or move it with {' and '.join(options)}."
+                return f" Or migrate it with {' and '.join(options)}."
     return ""

@@ -146,8 +146,8 @@ class MoveRequest:
         if ignored:
             them = "it" if len(ignored) == 1 else "them"
             raise Unsupported(
-                f"{guest.label} is under HA, and the HA manager ignores {', '.join(ignored)}: omit {them}, or let HA"
-                f" ignore the guest during the move (ha-manager set {guest.sid} --state ignored).",
+                f"{guest.label} is HA-managed, and the HA manager ignores {', '.join(ignored)}: omit {them}, or let HA"
+                f" ignore the guest during the migration (ha-manager set {guest.sid} --state ignored).",
                 options=ignored,
             )
 

@@ -161,7 +161,7 @@ class RestartFollower(MoveFollower):
         errors = yield from cluster.side_by_side(lanes)
         for guest in guests:
             if error := errors.get(guest.vmid):
-                partner = "" if guest.vmid == moving.vmid else f"{guest.label} has to move along, but "
+                partner = "" if guest.vmid == moving.vmid else f"{guest.label} has to migrate along, but "
                 raise TaskFailed(partner + error.message, **error.details)
         if moving.ha:
             # HA forgets a request that it gets before it has noticed the end of the shutdown.
@@ -217,7 +217,7 @@ class RestartFollower(MoveFollower):
         self._is_started = True
         if moving.restarted_by_us:
             self.outage_s = restart_outage_s(self.session, moving)
-        with self._waiting(f"the proof {moving.proof}" if moving.proof else "its guest agent"):
+        with self._waiting(f"the health check {moving.proof}" if moving.proof else "its guest agent"):
             booted = yield from await_boot(
                 cluster, self.arrived_guest, self.proofs, agent=moving.agent, in_budget=moving.in_budget
             )
@@ -274,7 +274,7 @@ class RestartFollower(MoveFollower):
         """Add to the error that a container has not shut down in time. Another target would not help."""
         error.message += f" It did not shut down in time. {MORE_TIME}."
         if self.moving.ha and not (yield from cluster.ask(may_set_limit, self.session, self.moving.guest)):
-            error.message += " Under HA, that needs a token with the feature stop."
+            error.message += " For an HA-managed guest, that needs a token with the feature stop."
         error.details["retry"] = False
         guest = yield from cluster.ask(read_guest_now, self.session, self.moving.vmid)
         if guest is not None and guest.running and not self.moving.ha and self.moving.task:
@@ -363,7 +363,7 @@ class RestartFollower(MoveFollower):
     def _error(self, why: str, **details: Any) -> TaskFailed:
         """Return the error for a step before or after the migration. Another target would only cost another restart."""
         moving = self.moving
-        message = f"The move of {moving.label} to {moving.target} failed: {why.rstrip('.')}."
+        message = f"The migration of {moving.label} to {moving.target} failed: {why.rstrip('.')}."
         return TaskFailed(message, **details | {"task": moving.task, "guest": moving.vmid, "retry": False})
 
     def _fail(self, cluster: ClusterSteps, error: MobilityError, sentences: list[str]) -> Steps:

@@ -158,8 +158,8 @@ def find_started_task(
         if (found := wait(find_new_task, session.clock, session.clock.monotonic() + LOOK_FOR, LOOK_EVERY)) is not None:
             return found
     raise Lost(
-        f"{doubt.message} No task for {guest.label} appeared on {guest.node} in {LOOK_FOR:.0f} s, so the move was"
-        " probably not started. Run this again. If the move is in progress after all, it will be resumed."
+        f"{doubt.message} No task for {guest.label} appeared on {guest.node} in {LOOK_FOR:.0f} s, so the migration was"
+        " probably not started. Run this again. If the migration is in progress after all, it will be resumed."
     )
 
 

@@ -71,7 +71,7 @@ def sync_replica(session: Session, job: ReplicationJob, deadline: float) -> None
         if is_node_offline(session, job.target):
             raise Lost(
                 f"{job.target} went offline before replication job {job.id} had updated the replica there, so"
-                " the move was not started.",
+                " the migration was not started.",
                 job=job.id,
                 node=job.source,
             )
@@ -81,7 +81,7 @@ def sync_replica(session: Session, job: ReplicationJob, deadline: float) -> None
         has_finished, session.clock, deadline, POLL, f"replication job {job.id} to update the copy on {job.target}"
     ):
         raise TimedOut(
-            f"Replication job {job.id} to {job.target} did not finish in time, so the move was not started.",
+            f"Replication job {job.id} to {job.target} did not finish in time, so the migration was not started.",
             job=job.id,
             node=job.source,
         )
@@ -105,8 +105,8 @@ def has_synced(session: Session, job: ReplicationJob) -> bool:
     if not seen.running and seen.last_sync <= job.last_sync and seen.fail_count > job.fail_count:
         failure = read_failure(session, seen)
         raise TaskFailed(
-            f"Replication job {job.id} from {job.source} to {job.target} failed before the move: {failure.cause}."
-            f" The guest was not moved. To fix that, {failure.cure}",
+            f"Replication job {job.id} from {job.source} to {job.target} failed before the migration: {failure.cause}."
+            f" The guest was not migrated. To fix that, {failure.cure}",
             job=job.id,
             node=job.source,
         )
@@ -118,7 +118,7 @@ def not_synced_finding(facts: MoveFacts, job: ReplicationJob, refusal: Permissio
     return Finding(
         "replica-not-synced",
         severity=Severity.WARN,
-        message=f"the replica of {facts.guest.label} on {job.target} was not updated before the move:"
+        message=f"the replica of {facts.guest.label} on {job.target} was not updated before the migration:"
         f" {refusal.message.rstrip('.')}",
         remedy="grant the user VM.Replicate on the guest, or set sync_first: false",
         guest=facts.guest.vmid,
@@ -142,6 +142,6 @@ def await_replication_idle(session: Session, facts: MoveFacts, deadline: float) 
 
     if busy and not wait(is_idle, session.clock, deadline, POLL, f"replication job {busy} to finish its run"):
         raise TimedOut(
-            f"Replication job {busy} of {facts.guest.label} did not finish in time, so the move was not started.",
+            f"Replication job {busy} of {facts.guest.label} did not finish in time, so the migration was not started.",
             job=busy,
         )

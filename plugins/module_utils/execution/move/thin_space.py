@@ -60,15 +60,15 @@ class ThinSpace:
 def describe_cost(cost_bytes: int) -> str:
     """Return the sentences about space that live moves have taken."""
     return (
-        f"Live moves allocate whole disks on LVM-thin, which has cost about {format_size(cost_bytes)}. A trim inside"
-        " the guests frees that on disks with discard=on; next time, trim=true asks the guest agent for it."
+        f"Live migrations allocate whole disks on LVM-thin, which has cost about {format_size(cost_bytes)}. A trim"
+        " inside the guests frees that on disks with discard=on; next time, trim=true asks the guest agent for it."
     )
 
 
 def describe_trim(count: int, freed_bytes: int | None, cost_bytes: int | None) -> str:
     """Return the sentence about what the trims have freed."""
     freed = "an unknown amount" if freed_bytes is None else format_size(freed_bytes)
-    rest = f"; the moves still cost about {format_size(cost_bytes)}" if cost_bytes else ""
+    rest = f"; the migrations still cost about {format_size(cost_bytes)}" if cost_bytes else ""
     return f"The trim of {format_count(count, 'VM')} has freed {freed} on LVM-thin{rest}."
 
 

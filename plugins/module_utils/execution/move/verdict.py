@@ -171,7 +171,7 @@ def _judge_abandoned(moving: MoveHandle, guest: GuestOnNode, now: float) -> Move
     elif guest_condition(guest.status) is Condition.STOPPED and moving.was_running and not moving.ha:
         steps.append("start")
     commands = "; ".join(f"{tool} {step} {moving.vmid}" for step in steps)
-    remedy = [f"Finish the move on {guest.node}: {commands}."] if steps else []
+    remedy = [f"Finish the migration on {guest.node}: {commands}."] if steps else []
     if moving.ha:
         remedy.append(
             f"The HA manager still expects the guest on {moving.source}. Once it has fenced that node it is stuck, and"
@@ -197,7 +197,7 @@ def _judge_ha(moving: MoveHandle, seen: Observation) -> MoveVerdict:
         moving.seen_moving = True
         moving.calm_since = None
         if service.target not in (None, moving.target) and not moving.task:
-            return _failed_verdict(f"the HA manager moves it to {service.target} instead, after a later request")
+            return _failed_verdict(f"the HA manager migrates it to {service.target} instead, after a later request")
         if seen.task is not None and seen.task.bad and not _has_arrived(moving, seen.target):
             # The HA manager notices up to ten seconds later, and tries no more.
             return _failed_verdict()

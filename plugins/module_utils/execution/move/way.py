@@ -30,7 +30,7 @@ def require_rights_for_way(session: Session, facts: MoveFacts) -> None:
     if uses and storages:
         uses.append("migrate.target_storage")
     if uses:
-        why = f"to move {facts.guest.label} in this way"
+        why = f"to migrate {facts.guest.label} in this way"
         require_privileges(read_rights(session), uses, why, vmid=[facts.guest.vmid], storage=storages)
 
 

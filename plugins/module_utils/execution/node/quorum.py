@@ -122,7 +122,7 @@ def _quorum_remedy(counted: Votes, offline: Collection[str], without: Collection
     if counted.qdevice is not None and not counted.qdevice.connected:
         return "check corosync-qnetd on the QDevice, and corosync-qdevice on each node (pvecm status)"
     if len(without) > 1:
-        return "take fewer nodes out at a time"
+        return "take fewer nodes out of service at a time"
     if len(set(counted.nodes.values())) > 1:
         return "give all nodes the same quorum_votes in corosync.conf"
     return "add a QDevice (pvecm qdevice setup ADDRESS), or start corosync-qdevice if there is one"

@@ -187,7 +187,7 @@ def run(
     def describe_wait() -> str:
         # What a silent node causes elsewhere is no news either. The failure at the end of the time has the details.
         if wanted.node and any(problem.restarting for problem in seen.problems):
-            return f"{wanted.node} to restart" if wanted.booted_after else f"{wanted.node} to be back"
+            return f"{wanted.node} to reboot" if wanted.booted_after else f"{wanted.node} to be back"
         return f"{wanted.node or 'the cluster'}: {seen.problems[0].message}"
 
     ready = wait(is_ready, session.clock, began + wanted.timeout, POLL, describe_wait)
@@ -508,7 +508,7 @@ def _returning_node_problems(
         text = f"{node} runs kernel {seen.kernel}, not {wanted.kernel}"
         yield Problem("kernel", text, "see proxmox-boot-tool kernel list", node=node)
     if wanted.booted_after and seen.time and seen.time - seen.uptime <= wanted.booted_after:
-        text = f"{node} has not restarted yet"
+        text = f"{node} has not rebooted yet"
         yield Problem("boot", text, "wait, or check its console", node=node, restarting=True)
     faults = [fault for fault in faults if wanted.ignored.isdisjoint((fault, fault.partition(":")[0]))]
     yield from fault_problems(node, faults)

@@ -37,7 +37,7 @@ def require_no_guests(session: Session, node: str, but: Container[int] = ()) -> 
     running = sorted(f"{row['vmid']} {row.get('name', '')}".strip() for row in rows if row["status"] != "stopped")
     if running:
         raise Blocked(
-            f"{node} cannot be restarted, because guests are running on it: {', '.join(running)}. Move them first."
+            f"{node} cannot reboot, because guests are running on it: {', '.join(running)}. Migrate them first."
         )
 
 
@@ -71,7 +71,7 @@ def require_no_unlisted_guests(session: Session, node: str, host: Host) -> None:
 
 def _still_running_error(node: str, vmids: list[int]) -> Blocked:
     return Blocked(
-        f"{node} cannot be restarted, because guests are running on it: {', '.join(map(str, vmids))}. Move them"
+        f"{node} cannot reboot, because guests are running on it: {', '.join(map(str, vmids))}. Migrate them"
         " first. If they are not listed for this account, it lacks VM.Audit on them (NoAccess)."
     )
 
@@ -125,7 +125,7 @@ def restart_node(session: Session, node: str, host: Host | None = None, check: b
     else:
         _require_nothing_hidden(session, node)
     try:
-        require_privileges(rights, ["node_restart.api"], "to restart a node", node=[node])
+        require_privileges(rights, ["node_restart.api"], "to reboot a node", node=[node])
     except PermissionDenied as refusal:
         fall_back_to_shell(refusal, session, host, "" if check else COMMAND, node)
         return

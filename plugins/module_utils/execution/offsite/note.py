@@ -71,5 +71,5 @@ def run(
 
 def _result_without_note(why: str) -> dict[str, Any]:
     """Return an unchanged result with a warning that says why the jobs were not noted."""
-    warning = f"The jobs are not noted in the cluster, so moves cannot warn that they end offsite copies: {why}."
+    warning = f"The jobs are not noted in the cluster, so migrations cannot warn that they end offsite copies: {why}."
     return {"changed": False, "warnings": [warning]}

@@ -490,6 +490,11 @@ def _summary(node: str, outcomes: list[Outcome]) -> str:
     restored = states["restored"] + states["booted"] + states["started"]
     verb = "would be restored" if states["planned"] else "restored"
     parts = [f"{restored + states['planned']} of {format_count(len(outcomes), 'guest')} {verb} on {node}"]
-    others = {"booted": "booted", "started": "started without proof", "exists": "already there", "failed": "failed"}
+    others = {
+        "booted": "booted",
+        "started": "started without a health check",
+        "exists": "already there",
+        "failed": "failed",
+    }
     parts += [f"{states[state]} {words}" for state, words in others.items() if states[state]]
     return f"{', '.join(parts)}."

@@ -106,7 +106,7 @@ def checklist_before_restart(apt: Apt, accept: Iterable[str] = ()) -> list[str]:
             " upgrade again"
         )
     raise Blocked(
-        f"{apt.node} has the packages of Proxmox VE 9, but must not restart yet, because pve8to9 now reports:"
+        f"{apt.node} has the packages of Proxmox VE 9, but must not reboot yet, because pve8to9 now reports:"
         f" {'; '.join(verdict.blocking)}. {remedy}, or accept it with accept_checks={verdict.acceptance}.",
         notes=notes,
     )

@@ -133,7 +133,7 @@ class InstallJob:
         tail, space = self._host.run(("tail", "-n", "5000", self.log), (*DF, FOLDER))
         text = tail.text.rpartition(_ATTEMPT)[2]
         if self.status is None:
-            why = "it was killed, or the node restarted"
+            why = "it was killed, or the node rebooted"
         else:
             why = summarize_apt_errors(Output(self.status, text))
         # If a disk is full, the cause may not have reached the log.

@@ -59,7 +59,7 @@ def _interface_notes(session: Session, node: str, installed: InstalledPackages) 
     yield (
         f"Proxmox VE 9 may rename the network {singular_or_plural(names, 'interface', 'interfaces')}"
         f" {join_with_and(names)}, and the node would boot without its network. {advice} (pve-network-interface-pinning"
-        " generate) and restart the node, or keep its console at hand."
+        " generate) and reboot the node, or keep its console at hand."
     )
 
 

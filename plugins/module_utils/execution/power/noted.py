@@ -88,7 +88,7 @@ def start_noted(records: Records, guests: Collection[Guest]) -> NotedStarts:
     session = records.session
     busy = [guest for guest in guests if _is_being_worked_on(records, guest)]
     due = [guest for guest in guests if guest not in busy]
-    sentences = [f"{guest.label} is off until its move has ended and this is run again." for guest in busy]
+    sentences = [f"{guest.label} is off until its migration has ended and this is run again." for guest in busy]
     failed: dict[int, str] = {}
     try:
         failed = start_all(OwedStarts(records), due).failed if due else {}

@@ -150,7 +150,7 @@ def start_left_off(session: Session, lease: Lease, report: Report) -> None:
     require_started(session, guests, start_all(OwedStarts(lease.records, lease), guests).failed)
     wait_until_listed_as_running(session, {guest.vmid for guest in guests} | (restarting_vms & vmids))
     for guest in guests:
-        report.say(f"  {guest.label}  is running again; an interrupted move had left it off")
+        report.say(f"  {guest.label}  is running again; an interrupted migration had left it off")
 
 
 def _was_asked_to_shut_down(session: Session, guest: Guest, restarts: bool) -> bool:

@@ -152,8 +152,8 @@ def _prepare_for_replication(
             continue
         if guest.node == copy.node:
             run.result.notes.append(
-                f"{guest.label} is on {copy.node} already. If it ran elsewhere meanwhile, the move has overwritten its"
-                " old disks."
+                f"{guest.label} is on {copy.node} already. If it ran elsewhere meanwhile, the migration has overwritten"
+                " its old disks."
             )
             continue
         try:

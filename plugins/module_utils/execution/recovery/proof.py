@@ -32,7 +32,7 @@ def require_off(run: Recovery) -> None:
     if not run.request.powered_off:
         if not run.check:
             raise Blocked(
-                f"There is no proof that {node} is off. If it is only cut off, its guests would run twice. To recover"
+                f"It is not certain that {node} is off. If it is only cut off, its guests would run twice. To recover"
                 f" them, {how}."
             )
         run.result.notes.append(f"To recover the guests of {node}, {how}.")
@@ -96,7 +96,7 @@ def _reason_not_to_lower_votes(run: Recovery) -> str:
     if votes.qdevice is not None and votes.spare(offline) >= 0:
         return f"The QDevice does not vote for them, so it may vote for {run.node}. See pvecm status on both sides."
     if not run.request.lower_expected_votes:
-        return "To go on without one, set lower_expected_votes=true."
+        return "To continue without one, set lower_expected_votes=true."
     here = run.shell.here
     (output,) = run.shell.run(here, QUORUMTOOL)
     if "Quorate:" not in output.text:

@@ -127,8 +127,8 @@ def _recover_while_online(run: Recovery) -> None:
     misplaced = move_guests_to_their_disks(run)
     if not misplaced and not result.failures:
         raise Blocked(
-            f"{run.node} is online, so there is nothing to recover. Move its guests with pve.mobility.evacuate_node, or"
-            " see what its failure would cost with pve.mobility.failover_check."
+            f"{run.node} is online, so there is nothing to recover. Migrate its guests with pve.mobility.evacuate_node,"
+            " or see what its failure would cost with pve.mobility.failover_check."
         )
     for row in result.guests.values():
         # This run has no other purpose, so it also fails for a guest that would stay off.
@@ -456,7 +456,7 @@ def _report_duplicate_guests(run: Recovery) -> None:
     for vmid in sorted(run.shell.running_on(run.node, taken)):
         guest = taken[vmid]
         run.result.failures.append(
-            f"{guest.label} belongs to {guest.node}, but runs on {run.node}. Restart {run.node} now, and do not start"
+            f"{guest.label} belongs to {guest.node}, but runs on {run.node}. Reboot {run.node} now, and do not start"
             " the guest before."
         )
 
@@ -488,7 +488,8 @@ def _warn_of_failback(run: Recovery, vmids: Sequence[int]) -> None:
         advice = f"To keep that, turn failback off until the recovery has ended: {commands}"
     labels = format_short_list([guest.label for guest, _rule in found])
     run.result.notes.append(
-        f"HA moves {labels} back as soon as {run.node} returns, which overwrites what {run.node} wrote last. {advice}"
+        f"HA migrates {labels} back as soon as {run.node} returns, which overwrites what {run.node} wrote last."
+        f" {advice}"
     )
     run.advised = [guest.vmid for guest, _rule in found]
 

@@ -90,7 +90,7 @@ def await_copies(run: Recovery, jobs: Iterable[ReplicationJob]) -> set[int]:
     until = session.clock.monotonic() + run.request.timeout if run.request.timeout else None
     if waiting and not wait(done, session.clock, until, POLL, describe_wait):
         for job in list(waiting.values()):
-            give_up(job, "has not finished in time, and goes on")
+            give_up(job, "has not finished in time, and continues")
     # A run that ends between the looks at its two nodes leaves them without a common snapshot.
     doubtful = [replica.job for replica in _judge_replicas(run, finished) if not _is_good(replica)]
     for replica in _judge_replicas(run, doubtful):

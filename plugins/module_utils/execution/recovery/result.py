@@ -18,15 +18,15 @@ from ...planning.recovery.plan import Rescue
 _COUNTED = {
     "planned": "can be recovered",
     "booted": "booted",
-    "started": "started without proof of boot",
+    "started": "started, but not seen to boot",
     "stopped": "recovered and left off",
     "ha": "left to HA",
     "blocked": "blocked",
     "no_copy": "without a copy",
     "failed": "failed",
-    "returning": "would move home",
-    "home": "moved home",
-    "away": "not moved home",
+    "returning": "would migrate home",
+    "home": "migrated home",
+    "away": "not migrated home",
 }
 
 
@@ -71,7 +71,7 @@ class GuestOutcome:
             "started": f"runs on {self.target}, but its boot is not proven ({self.problem or self.proof})",
             "stopped": f"is on {self.target} and stays off",
             "ha": "is left to the HA manager",
-            "returning": f"would move from {self.source} to {self.target}",
+            "returning": f"would migrate from {self.source} to {self.target}",
             "home": f"is back on {self.target}",
             "away": f"stays on {self.source}" + (f": {self.problem}" if self.problem else ""),
         }[self.state]

@@ -34,7 +34,7 @@ def retire_node(run: Recovery) -> None:
     node, session, result = run.node, run.session, run.result
     member = run.state.node(node) is not None
     if member and node not in run.state.offline and run.state.guests_on(node):
-        raise Blocked(f"{node} is online and has guests. Move them with pve.mobility.evacuate_node first.")
+        raise Blocked(f"{node} is online and has guests. Migrate them with pve.mobility.evacuate_node first.")
     run.save()
     receivers = WaitingReceivers(run)
     receivers.end()

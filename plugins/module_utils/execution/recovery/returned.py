@@ -69,7 +69,7 @@ def reintegrate_node(run: Recovery) -> None:
     if twins:
         vmids = format_short_list([str(vmid) for vmid in twins])
         raise Blocked(
-            f"{vmids} still {singular_or_plural(twins, 'runs', 'run')} on {node} too: it was never off. Restart {node}"
+            f"{vmids} still {singular_or_plural(twins, 'runs', 'run')} on {node} too: it was never off. Reboot {node}"
             " now, check the disks on shared storage, and run this again."
         )
     resumed = holds.release(run, online)
@@ -161,4 +161,4 @@ def _move_home(run: Recovery, guests: Sequence[Guest]) -> None:
         row.state = "returning" if run.check else "home"
         row.target, row.problem = run.node, None
         if run.check and guest.type == "lxc" and guest.running:
-            row.notes.append("a container restarts when it moves")
+            row.notes.append("a container restarts when it migrates")

@@ -56,7 +56,7 @@ def run(
     try:
         result = _run_recovery(session, request, host, report, check)
     except MobilityError as error:
-        error.message += f" {cut} Run this again, or switch it on to go on without a recovery."
+        error.message += f" {cut} Run this again, or switch it on to continue without a recovery."
         raise
     result |= {"changed": True, "summary": f"{cut} {result['summary']}", "lines": [cut, *result["lines"]]}
     if result.get("failed"):
@@ -187,7 +187,7 @@ def _abandon(recovery: Recovery) -> None:
     if disabled := [job.id for job in jobs if job.disabled]:
         result.notes.append(
             f"These replication jobs stay disabled: {', '.join(disabled)}. Enabling one (pvesr enable ID, or the role"
-            f" replication), or moving its guest to {node}, overwrites what {node} wrote last."
+            f" replication), or migrating its guest to {node}, overwrites what {node} wrote last."
         )
     if services := taken_from_ha(record):
         commands = " && ".join(f"ha-manager set {sid} --state {state}" for sid, state in services.items())

@@ -155,7 +155,7 @@ class Starter:
         run.require_lease()
         paths = [config_path(node, guest.type, guest.vmid) for node in (guest.node, run.node)]
         if read.is_running(run.session, guest) or run.shell.run(run.shell.here, ("mv", *paths))[0].rc:
-            row.fail(f"it belongs to {guest.node}, but runs on {run.node}: restart {run.node} now")
+            row.fail(f"it belongs to {guest.node}, but runs on {run.node}: reboot {run.node} now")
             return False
         row.state, row.target = "home", run.node
         row.data = None

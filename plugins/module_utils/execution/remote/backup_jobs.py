@@ -39,7 +39,7 @@ def join(side: Side, guest: Guest, name: str, pool: str | None, source: Side, no
     # A job that exists here and has no list of guests cannot take the guest, and must not be copied again.
     row = {} if job.id else _read_job(source, name)
     if not row:
-        raise NotFound("The job was changed or removed during the move. Add the guest to a job.")
+        raise NotFound("The job was changed or removed during the migration. Add the guest to a job.")
     settings = {key: _as_parameter(value) for key, value in row.items() if key not in _NOT_SETTINGS}
     left_out = {key: "only root@pam may set it" for key in _ROOT_ONLY if key in settings}
     if why := _fleecing_problem(side, settings.get("fleecing", "")):

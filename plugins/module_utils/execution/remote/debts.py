@@ -64,10 +64,10 @@ class TransferRecord:
             for transfer in data.transfers:
                 _validate(transfer)
         except Malformed as problem:
-            damage = f"The record of the move to another cluster cannot be read: {problem}."
+            damage = f"The record of the migration to another cluster cannot be read: {problem}."
             if not request.abandon:
                 raise Conflict(f"{damage} Give it up with state=abandoned.") from None
-            self.warnings.append(f"{damage} Check HA and replication of the guests that were being moved.")
+            self.warnings.append(f"{damage} Check HA and replication of the guests that were being migrated.")
             data = RecordedTransfers()
         self.target, self._ca = data.target, data.ca
         self.open = {transfer.vmid: transfer for transfer in data.transfers}
@@ -80,8 +80,8 @@ class TransferRecord:
         """
         if self.open and ca != self._ca:
             raise Conflict(
-                f"A move to another cluster, {self.target}, is not finished. Run it again with that target_cluster,"
-                " or with that target_cluster and state=abandoned."
+                f"A migration to another cluster, {self.target}, is not finished. Run it again with that"
+                " target_cluster, or with that target_cluster and state=abandoned."
             )
         self.target, self._ca = target, ca
 
@@ -92,7 +92,7 @@ class TransferRecord:
             lease = self._records.acquire(KIND, take_over=request.take_over, discard=request.abandon, lease_s=LEASE_S)
             self._stack.enter_context(lease)
             if lease.record.data != (self.found.data if self.found else {}):
-                raise Conflict("Another move to another cluster has just changed the record. Run this again.")
+                raise Conflict("Another migration to another cluster has just changed the record. Run this again.")
             self._lease = lease
             self.warnings += lease.warnings
         return self._lease
@@ -118,7 +118,7 @@ class TransferRecord:
         data = RecordedTransfers(self.target, self._ca, transfers, rules=tuple(self.rules.values()))
         labels = format_short_list([item.origin.label for item in transfers]) or "guests"
         self.lease().save(
-            step=f"moving {labels} to {self.target}",
+            step=f"migrating {labels} to {self.target}",
             flags=tuple(RecordFlag("detached", str(item.vmid)) for item in self.detached()),
             data=serialize(data) if transfers or self.rules else {},
         )

@@ -34,11 +34,11 @@ def reason_to_keep_source(source: Side, target: Side, transfer: Transfer, attemp
     if attempt is None or not attempt.switched or attempt.tunnel is None or attempt.tunnel.id != str(new.guest.vmid):
         return "no task log proves that its disks were copied"
     if added := [disk.volid for disk in old.volumes if disk.volid not in attempt.originals]:
-        return f"the move has not copied {format_short_list(added)}"
+        return f"the migration has not copied {format_short_list(added)}"
     history = guest_history(source.session, old.guest.vmid, old.guest.node)
     for task in history.after(attempt.log.upid.start).not_failed():
         if task.type.endswith(_USING):
-            return f"it was used after the move (task {task.type})"
+            return f"it was used after the migration (task {task.type})"
     needed = reason_to_keep_guest(source.session, old.guest, old.config, FRESH_IN_WAVE_S)
     return needed or why_target_may_be_replaced(target, old, new, attempt)
 
@@ -70,10 +70,10 @@ def why_target_may_be_replaced(target: Side, old: GuestCopy, new: GuestCopy, att
             if node["node"] == received.upid.node:
                 continue
             if node.get("status") != "online":
-                return f"it has moved within cluster {target.name}, and the tasks of {node['node']} cannot be read"
+                return f"it has migrated within cluster {target.name}, and the tasks of {node['node']} cannot be read"
             history = guest_history(target.session, new.guest.vmid, node["node"])
             later += [task.type for task in history.after(received.upid.start)]
     for kind in later:
         if kind.endswith(("create", "destroy", "restore", "tunnel")):
-            return f"the guest in the target was replaced after the move (task {kind})"
+            return f"the guest in the target was replaced after the migration (task {kind})"
     return ""

@@ -100,7 +100,7 @@ class RemoteMover(StepRunner):
         except MobilityError as error:
             attempt = yield from self._find_task(isinstance(error, MaybeSent))
             if attempt is None:
-                self.result.problems.append(f"The move did not start: {error.message.rstrip('.')}.")
+                self.result.problems.append(f"The migration did not start: {error.message.rstrip('.')}.")
         self.doing = ""
         if attempt is not None:
             yield from self._follow(attempt, guest.memory_in_use)
@@ -181,7 +181,7 @@ class RemoteMover(StepRunner):
             yield from self.source.ask(attempt.read_on, self.source.session)
             result.adopted = attempt.exitstatus is None
         if check and result.adopted:
-            result.state, result.notes = "planned", ["Its move is in progress, and would be followed to its end."]
+            result.state, result.notes = "planned", ["Its migration is in progress, and would be followed to its end."]
         elif check:
             self.settlement.attempt = attempt
             yield from self.settlement.observe()
@@ -198,12 +198,12 @@ class RemoteMover(StepRunner):
         result, old = self.result, self.settlement.old
         if result.current_disks == "source":
             result.state = "stayed" if self.survey.request.abandon else "planned"
-            result.notes.append("An earlier attempt would be undone. A new move is only checked after that.")
+            result.notes.append("An earlier attempt would be undone. A new migration is only checked after that.")
         elif result.current_disks == "target":
             result.state = "there"
             result.source_copy = "deleted" if old is None else "kept"
             if recorded:
-                result.notes.append("Its unfinished move would be completed.")
+                result.notes.append("Its unfinished migration would be completed.")
             if not self.settlement.delete or old is None or old.config.protection:
                 return
             if (yield from self.settlement.may_delete(old)) and not self.source.shell_problem(result.source):

@@ -14,12 +14,12 @@ from ...model.moves.remote import Transfer
 
 GOOD = ("moved", "there", "planned")
 _STATES = {
-    "moved": "moved to {target}",
+    "moved": "migrated to {target}",
     "there": "already in {target}",
-    "planned": "would move to {target}",
+    "planned": "would migrate to {target}",
     "blocked": "blocked",
     "stayed": "stayed in {source}",
-    "running": "still moving",
+    "running": "still migrating",
     "unfinished": "unfinished",
 }
 
@@ -78,16 +78,16 @@ class TransferResult:
             disks = "it is unknown which disks are current"
         fate = "deleted" if self.source_copy == "deleted" else "kept, locked"
         if self.state == "planned":
-            lines = [f"Would move from {self.source} to {destination}. The source would be {fate}."]
+            lines = [f"Would migrate from {self.source} to {destination}. The source would be {fate}."]
         elif self.state == "running":
-            lines = [f"Is still moving from {self.source} to {destination}."]
+            lines = [f"Is still migrating from {self.source} to {destination}."]
         elif self.state in GOOD:
             places = {"target": f"Runs on {destination}", "unknown": f"Is on {destination}"}
             where = places.get(self.runs_on, f"Is on {destination}, not running")
             if self.source:
                 lines = [f"{where}. The source on {self.source} is {fate}."]
             else:
-                lines = [f"{where}. The source has no guest of this name, and no log of its move."]
+                lines = [f"{where}. The source has no guest of this name, and no log of its migration."]
         else:
             lines = [f"{runs}; {disks}."]
         lists = {
@@ -111,7 +111,7 @@ def summarize(results: Sequence[TransferResult], source: str, target: str) -> di
     parts = [f"{format_count(states[state], 'guest')} {text}" for state, text in _STATES.items() if states[state]]
     moving = [row for row in results if row.state in ("moved", "planned")]
     return {
-        "summary": f"{', '.join(parts) or 'No move is unfinished'}.".format(source=source, target=target),
+        "summary": f"{', '.join(parts) or 'No migration is unfinished'}.".format(source=source, target=target),
         "guests": [asdict(row) | {"msg": " ".join(row.sentences())} for row in results],
         "source_cluster": source,
         "target_cluster": target,

@@ -172,7 +172,7 @@ class RemoteMoves:
         if not self.check:
             for vmid, transfer in self.debts.open.items():
                 had = ", ".join(transfer.had.names()) or "nothing to restore"
-                self.results[vmid].problems.append(f"Its move was given up. On the source it had: {had}.")
+                self.results[vmid].problems.append(f"Its migration was given up. On the source it had: {had}.")
         self.debts.open.clear()
 
     def _resume(self, survey: Survey, guests: Sequence[Guest]) -> None:
@@ -200,7 +200,7 @@ class RemoteMoves:
         """Return why ``delete`` will not remove the source."""
         if survey.copy(guest).config.protection:
             why = "it is protected"
-            remedy = "remove its protection before the move, or delete it yourself afterwards"
+            remedy = "remove its protection before the migration, or delete it yourself afterwards"
         else:
             why = self.source.shell_problem(guest.node)
             remedy = "a token cannot delete it: run the printed command"
@@ -224,7 +224,9 @@ class RemoteMoves:
         if blocking := options.blocking(self.findings):
             blocked = format_count(len({item.guest for item in blocking}), "guest")
             lines = dict.fromkeys(f"{item.message} ({item.id}); {item.remedy}." for item in blocking)
-            raise Blocked("\n".join([f"{blocked} cannot move to {self.target.name}. No move was started.", *lines]))
+            raise Blocked(
+                "\n".join([f"{blocked} cannot migrate to {self.target.name}. No migration was started.", *lines])
+            )
         self.report.findings(finding.as_dict() for item in plan for finding in item.findings)
         return plan
 
@@ -259,7 +261,7 @@ class RemoteMoves:
             for mover in self.group.items.values():
                 mover.result.state = "running"
             self.debts.save()
-            raise TimedOut("The time limit was reached. Started moves continue. Run this again to finish them.")
+            raise TimedOut("The time limit was reached. Started migrations continue. Run this again to finish them.")
 
     @property
     def over(self) -> bool:
@@ -339,5 +341,5 @@ class RemoteMoves:
             lines = [*lines[:MOST_LINES], more]
         result |= {"failed": True, "msg": "\n".join(lines), "failure": error.failure()}
         if not rows:
-            result["summary"] = "No guest was moved."
+            result["summary"] = "No guest was migrated."
         return result

@@ -116,7 +116,7 @@ class Settlement:
             result.problems.append(
                 f"In cluster {self.source.name} it is {_describe_copy(old)}, in cluster {self.target.name}"
                 f" {_describe_copy(new)}. No task has handed it over, so the disks in the target may be incomplete."
-                " Remove the copy there and run this again. If you know that it is complete, give the move up with"
+                " Remove the copy there and run this again. If you know that it is complete, give the migration up with"
                 " state=abandoned."
             )
         elif not target_unread:
@@ -168,7 +168,7 @@ class Settlement:
             self.result.problems.append(f"It did not {action} on {guest.node}: {error.message}")
             return False
         if action == "start" and guest.type == "qemu":
-            self.result.notes.append("It had stopped during the move, and was started again.")
+            self.result.notes.append("It had stopped during the migration, and was started again.")
         self.result.runs_on = self.result.current_disks
         return True
 

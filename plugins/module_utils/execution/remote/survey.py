@@ -66,7 +66,7 @@ def read_cluster(side: Side, role: str) -> ClusterFacts:
 
     try:
         rights = read_rights(side.session)
-        require_privileges(rights, ["remote_migrate"], "to check the move")
+        require_privileges(rights, ["remote_migrate"], "to check the migration")
         return side.session.retry(read_once)
     except MobilityError as error:
         error.message = f"In the {role} cluster: {error.message}"
@@ -161,7 +161,7 @@ class Survey:
         get, request = self.source.get, self.request
         if unread := self.here.state.unread("node_facts.packages", guest.node):
             raise NodeUnreachable(
-                f"The processor and versions of {guest.node} could not be read ({unread.why.rstrip('.')}):"
+                f"The CPU and versions of {guest.node} could not be read ({unread.why.rstrip('.')}):"
                 f" {unread.remedy}, and run this again."
             )
         bridges = {nic.bridge: mapped(request.target_bridge, nic.bridge) for nic in copy.config.nics if nic.bridge}

@@ -179,7 +179,7 @@ def _resolve_target(session: Session, guest: Guest, target: str, jobs: Mapping[s
         return existing[0].target
     raise Invalid(
         f"{guest.label} is on {target}, and a guest cannot be replicated to its own node. Choose another node, or use"
-        f" replicas, which stays valid when the guest moves."
+        f" replicas, which stays valid when the guest migrates."
     )
 
 

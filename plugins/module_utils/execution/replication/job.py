@@ -226,7 +226,7 @@ def _replan_after_migration(session: Session, request: ReplicationRequest, todo:
     if arrived is None:
         raise Locked(
             f"{guest.label} is migrating from {guest.node} and did not arrive within {request.timeout:g} s; its"
-            f" replication was not changed. If nothing moves it, {stale_lock_remedy(guest, 'migrate')}.",
+            f" replication was not changed. If nothing migrates it, {stale_lock_remedy(guest, 'migrate')}.",
             guest=guest.vmid,
             node=guest.node,
         )

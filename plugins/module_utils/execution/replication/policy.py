@@ -144,7 +144,7 @@ def plan_jobs(session: Session, request: PolicyRequest) -> PolicyPlan:
     cannot = [
         UNSUPPORTED.found(
             f"it is on {item.guest.node}, which is in none of the sets of {rules[item.guest.vmid].name}",
-            "move it to a node of a set, or add a set with its node; its jobs were not changed",
+            "migrate it to a node of a set, or add a set with its node; its jobs were not changed",
             guest=item.guest.vmid,
         )
         for item in plans

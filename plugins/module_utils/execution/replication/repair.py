@@ -68,7 +68,7 @@ def plan_repairs(
     for planned, replica in zip(jobs, replicas, strict=True):
         guest = state.guest(planned.guest)
         if guest is None or (guest.node, replica.node) != (planned.source, planned.target):
-            raise Conflict(f"Guest {planned.guest} was moved or deleted before its repair. Run this again.")
+            raise Conflict(f"Guest {planned.guest} was migrated or deleted before its repair. Run this again.")
         repairs.append(planner.plan(guest, replica))
     return repairs
 

@@ -182,12 +182,12 @@ def _carry_out(drain: StorageDrain) -> MobilityError | None:
         drain.start_guests_again()
     except TransientError as silence:
         return Lost(
-            f"Emptying {request.storage} could not be followed for {OUTAGE:.0f} s ({silence.message.rstrip('.')})."
+            f"Draining {request.storage} could not be followed for {OUTAGE:.0f} s ({silence.message.rstrip('.')})."
             f" {drain.rest}"
         )
     except MobilityError as error:
         return error
-    return TimedOut(f"Emptying {request.storage} did not end within {request.timeout:g} s. {drain.rest}")
+    return TimedOut(f"Draining {request.storage} did not end within {request.timeout:g} s. {drain.rest}")
 
 
 def _read_and_plan(session: Session, request: StorageDrainRequest) -> tuple[StorageReading, DrainPlan]:
@@ -335,7 +335,7 @@ class StorageDrain:
             return off.isdisjoint(self.movers.items)
 
         if off:
-            wait(are_started, self.session.clock, None, POLL, "the guests that are off for their move")
+            wait(are_started, self.session.clock, None, POLL, "the guests that are off for their disk moves")
 
     def _replan(self) -> None:
         """Plan again, and queue disks that are new or whose node was offline; finish if there are none."""
@@ -508,6 +508,6 @@ def _failure_message(drain: StorageDrain) -> str:
     moved = sum(len(row["moves"]) for row in drain.done)
     more = f" (and {format_count(len(failed) - 1, 'more guest')})" if len(failed) > 1 else ""
     return (
-        f"{drain.request.storage} could not be emptied: {failed[0]['msg'].rstrip('.')}{more}."
+        f"{drain.request.storage} could not be drained: {failed[0]['msg'].rstrip('.')}{more}."
         f" {format_count(moved, 'disk')} moved. Fix the cause and run this again."
     )

@@ -78,8 +78,8 @@ def ha_conflict_error(guest: Guest) -> Conflict:
     A move of disks locks the guest. HA would fail to start it, and give it up.
     """
     return Conflict(
-        f"{guest.label} is off, but HA is moving or starting it. Run this again when it runs, or after ha-manager set"
-        f" {guest.sid} --state stopped."
+        f"{guest.label} is off, but HA is migrating or starting it. Run this again when it runs, or after ha-manager"
+        f" set {guest.sid} --state stopped."
     )
 
 

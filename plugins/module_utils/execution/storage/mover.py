@@ -236,7 +236,7 @@ class DiskMover:
             return
         work.phase = "move"
         if now.node != work.guest.node:
-            self._give_up(Conflict(f"HA has just moved {work.guest.label} to another node. Run this again."))
+            self._give_up(Conflict(f"HA has just migrated {work.guest.label} to another node. Run this again."))
         elif not any(step.task for step in work.steps):
             # A shutdown applies pending changes.
             self._adopt_moved_disks((yield from cluster.ask(self.config)))

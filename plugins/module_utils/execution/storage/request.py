@@ -122,8 +122,8 @@ def _find_movable_disk(guest: Guest, config: GuestConfig, key: str) -> Disk:
     if disk.kind is DiskKind.CDROM:
         holds = "nothing" if disk.empty else disk.volid
         raise Invalid(
-            f"{key} of {guest.label} is a CD drive (it holds {holds}), and Proxmox VE cannot move it. Copy the image to"
-            " the other storage and select it there, or omit the drive."
+            f"{key} of {guest.label} is a CD-ROM drive (it holds {holds}), and Proxmox VE cannot move it. Copy the"
+            " image to the other storage and select it there, or omit the drive."
         )
     if disk.storage is None:
         raise Invalid(

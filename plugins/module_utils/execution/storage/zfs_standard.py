@@ -70,7 +70,7 @@ def absent_storages(options: Mapping[str, Any], option: str) -> dict[str, str]:
         if state == "absent":
             found[str(name)] = str(given.get("move_to", "")).strip()
         elif "move_to" in given:
-            raise Invalid(f"{where}: move_to empties the storage, so it needs state: absent.")
+            raise Invalid(f"{where}: move_to drains the storage, so it needs state: absent.")
     for name, target in found.items():
         if target in found:
             raise Invalid(f"{option}.{name}: move_to names {target}, which is to be absent too. Name one that stays.")

@@ -94,5 +94,5 @@ def _is_too_late(run: UpgradeRun, batch: Batch, began: int) -> bool:
     window = window_of(run.task, began)
     if window.until is None or run.task.records.now() < window.until:
         return False
-    run.task.report.say(f"No more VMs are moved after {window.until_text} (start_until).")
+    run.task.report.say(f"No more VMs are migrated after {window.until_text} (start_until).")
     return True

@@ -54,11 +54,11 @@ def _test_move_advice(run: UpgradeRun, done: list[str]) -> list[str]:
         sentences.append(warning)
     if not chosen:
         command = _MIGRATE.format(guests=guests[0].vmid, node=node)
-        return [*sentences, f"No guest was found that moves there without a warning. To see why: {command} --check"]
+        return [*sentences, f"No guest was found that migrates there without a warning. To see why: {command} --check"]
     how = "live" if chosen[0].type == "qemu" else f"which restarts {singular_or_plural(chosen, 'it', 'them')}"
     command = _MIGRATE.format(guests=",".join(str(guest.vmid) for guest in chosen), node=node)
     labels = join_with_and([guest.label for guest in chosen])
-    return [*sentences, f"To move {labels} there ({how}): {command}"]
+    return [*sentences, f"To migrate {labels} there ({how}): {command}"]
 
 
 def _is_tested(run: UpgradeRun, seen: Resources, done: list[str], kind: str) -> bool:

@@ -58,9 +58,7 @@ def old_services(names: Sequence[str]) -> str:
         noun = singular_or_plural(harmless, "service", "services")
         parts.append(f"in the {noun} {format_short_list(harmless, MOST_SERVICES)} ({command})")
     if disruptive:
-        parts.append(
-            f"in {format_short_list(disruptive, 8)}, for which the node has to be restarted (restart_only=true)"
-        )
+        parts.append(f"in {format_short_list(disruptive, 8)}, for which the node has to reboot (restart_only=true)")
     return f"runs old code {', and '.join(parts)}"
 
 
@@ -72,11 +70,11 @@ def note_outstanding(run: UpgradeRun, name: str, result: Mapping[str, Any]) -> N
     node = run.progress.nodes[name]
     node.outstanding = ""
     if result["restart_for"]:
-        node.outstanding = printable_line(f"waits for a restart for {format_short_list(result['restart_for'])}")
+        node.outstanding = printable_line(f"needs a reboot for {format_short_list(result['restart_for'])}")
     elif result["old_services"]:
         node.outstanding = old_services([printable_line(name) for name in result["old_services"]])
     elif result["old_services"] is None and result["packages"]:
-        run.warn(name, "It was not restarted. Without needrestart, it is unknown which services run old code.")
+        run.warn(name, "It has not rebooted. Without needrestart, it is unknown which services run old code.")
 
 
 def describe_old_code(run: UpgradeRun) -> list[str]:

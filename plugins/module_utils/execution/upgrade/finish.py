@@ -78,7 +78,7 @@ def explain_stop(run: UpgradeRun, error: MobilityError) -> None:
     with ignoring(MobilityError):
         for name, node in run.progress.nodes.items():
             if node.out_of_service:
-                held = "; ".join(service.pending_undo_commands(run, name)) or "no guests are moved to it"
+                held = "; ".join(service.pending_undo_commands(run, name)) or "no guests are migrated to it"
                 parts.append(f"{name} stays out of service: {held}.")
             elif node.failure and node.modified:
                 parts.append(f"{name} is in service.")
@@ -173,7 +173,7 @@ def abandon(task: UpgradeTask) -> dict[str, Any]:
     moved = (row for row in run.lease.record.away if where.get(row.vmid, row.node) != row.node)
     if away := [f"{row.vmid} ({row.node})" for row in moved]:
         count = format_count(len(away), "guest")
-        left.append(f"Not moved back to the node in parentheses: {count}, {format_short_list(away, 30)}.")
+        left.append(f"Not migrated back to the node in parentheses: {count}, {format_short_list(away, 30)}.")
     left += undo_changes(run.lease, task.report).warnings
     left += describe_changes(run.session, run.lease.record).values()
     if waiting := run.progress.nodes_at(NodeStep.WAITING):
@@ -183,7 +183,7 @@ def abandon(task: UpgradeTask) -> dict[str, Any]:
         vmids = [row["vmid"] for row in rows]
         drain_hooks.forget(run, name, vmids)
         # If those tasks fail, no record is left to name the guests.
-        left.append(f"Your tasks for after_drain run next for {name}, with the guests {', '.join(map(str, vmids))}.")
+        left.append(f"The hook after_drain runs next for {name}, with the guests {', '.join(map(str, vmids))}.")
     left += drain_hooks.describe_pending_hooks(task, run.progress)
     left += describe_old_code(run)
     moves.enable_owed_rules(run)

@@ -57,7 +57,7 @@ class _RoundReport(Report):
         if moves := [move for move in plan["moves"] if move["how"] != How.FAILBACK.value]:
             targets = format_short_list(sorted({move["target"] for move in moves}, key=natural_sort_key))
             figures = f"{format_size(row['bytes'])}, about {format_duration(row['seconds'])}"
-            self.say(f"  Moving {format_count(len(moves), 'guest')} to {targets}: {figures}")
+            self.say(f"  Migrating {format_count(len(moves), 'guest')} to {targets}: {figures}")
 
     def show(self, rows: Iterable[Row]) -> None:
         self._report.show(rows)
@@ -118,7 +118,7 @@ def plan_apart_again(run: UpgradeRun) -> list[Batch]:
     state, policy = _read_state_when_idle(run, homes)
     # HA may have brought a guest back meanwhile.
     enable_owed_rules(run)
-    heading = "Moving guests apart again for their HA rules"
+    heading = "Migrating guests apart again for their HA rules"
     return [
         Batch(
             plan=plan_separation(state, policy, rules, homes), row=_homing_row_name(run, 1) + " apart", heading=heading
@@ -153,7 +153,7 @@ def _plan_homing(run: UpgradeRun) -> list[Batch]:
         return []
     state, policy = _read_state_when_idle(run, homes)
     return _batches_of_return(
-        plan_homing(state, homes, policy), _homing_row_name(run, 1), "Moving guests back to their nodes"
+        plan_homing(state, homes, policy), _homing_row_name(run, 1), "Migrating guests back to their nodes"
     )
 
 
@@ -169,7 +169,7 @@ def _batches_of_return(plan: Plan, row: str, heading: str) -> list[Batch]:
             Batch(
                 plan=as_one_step(plan, [step]),
                 row=row if step is plan.steps[-1] else f"{row} part {step.number}",
-                heading="Moving guests aside, so that others can return" if is_detour else heading,
+                heading="Migrating guests aside, so that others can return" if is_detour else heading,
             )
         )
     return batches
@@ -192,10 +192,10 @@ def plan_new_qemu(run: UpgradeRun) -> list[Batch]:
     for step in plan.steps:
         if step.renews:
             node = step.renews
-            row, heading = f"renewing {node}", f"Moving the VMs of {node}, so that they run the new QEMU"
+            row, heading = f"renewing {node}", f"Migrating the VMs of {node}, so that they run the new QEMU"
         else:
             node = next((move.target for move in plan.moves_of(step)), node)
-            row, heading = f"homing {node}", f"Moving the VMs back to {node}, which has the newest QEMU"
+            row, heading = f"homing {node}", f"Migrating the VMs back to {node}, which has the newest QEMU"
         batches.append(Batch(plan=replace(as_one_step(plan, [step]), problems=()), row=row, heading=heading, node=node))
     back = group_by_key((move.target, move.guest) for batch in batches if not batch.renews for move in batch.plan.moves)
     run.progress.returning = {name: tuple(vms) for name, vms in back.items()}
@@ -210,7 +210,7 @@ def plan_protection(run: UpgradeRun) -> list[Batch]:
         return []
     state, policy = _read_state_when_idle(run, homes)
     by_rule = homes.keys() & policy.judge.placement.home
-    heading = "Moving guests back to their nodes" if by_rule else "Moving guests back to their backup jobs"
+    heading = "Migrating guests back to their nodes" if by_rule else "Migrating guests back to their backup jobs"
     return _batches_of_return(plan_required_returns(state, homes, policy), _homing_row_name(run, 2), heading)
 
 
@@ -236,7 +236,7 @@ def plan_placement(run: UpgradeRun) -> list[Batch]:
     if all(rule.guests.isdisjoint(away) for rule in placement.broken(seen.guests)):
         return []
     state, policy = _read_state_when_idle(run, away)
-    heading = "Moving guests so that the placement rules hold again"
+    heading = "Migrating guests so that the placement rules hold again"
     return [Batch(plan=plan_repair(state, policy, away), row=_homing_row_name(run, 3), heading=heading)]
 
 
@@ -319,11 +319,11 @@ def _run_batch(run: UpgradeRun, batch: Batch) -> None:
     run.note(name, state="failed", round=began, planned_s=sum(step.seconds for step in plan.steps))
     if plan.moves:
         if plan.problems:
-            raise Blocked(f"Guests cannot be moved back: {plan_refusal_message(plan)}")
+            raise Blocked(f"Guests cannot be migrated back: {plan_refusal_message(plan)}")
         run.task.report.say(f"\n{batch.heading}")
         seconds = _drain(run, [], plan=plan, row=name, renews=bool(renews)).get("duration_s", 0)
         run.note(name, began=began, at=run.task.records.now(), times={"drain" if renews else "home": seconds})
-    fate = "it keeps its older QEMU" if renews else "it was not moved back"
+    fate = "it keeps its older QEMU" if renews else "it was not migrated back"
     left = [
         {"vmid": stay.guest, "name": stay.name, "node": stay.node, "why": f"{fate}: {stay.why}"} for stay in plan.stays
     ]

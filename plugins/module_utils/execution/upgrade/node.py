@@ -91,7 +91,7 @@ def finish_installation(run: UpgradeRun, name: str) -> None:
     restarts = result["reboot"]
     if restarts and not node.empties and probe_node(run.task, name).runs_guests:
         # Nobody has agreed to move its guests. It works as it is, and the next upgrade plans with the restart.
-        run.warn(name, "It needs a restart that the plan has not foreseen. Run the upgrade again when it has ended.")
+        run.warn(name, "It needs a reboot that the plan has not foreseen. Run the upgrade again when it has ended.")
         restarts = False
     node.outstanding = ""
     if restarts:
@@ -153,7 +153,7 @@ def _restart_is_due(run: UpgradeRun, name: str) -> bool:
             return False
         require_no_guests(run.session, name)
     require_no_guest_processes(run.session, name, run.host, but=() if "restart" in run.request.hooks else node.staying)
-    run.say(name, f"restarts with kernel {node.kernel}" if node.kernel else "restarts")
+    run.say(name, f"reboots into kernel {node.kernel}" if node.kernel else "reboots")
     return True
 
 
@@ -197,7 +197,7 @@ def wait_until_back(run: UpgradeRun, name: str) -> None:
         and _run_node_packages(run, name, "inspected")["next_kernel"] != back["kernel"]
     ):
         raise TaskFailed(
-            f"{name} has booted kernel {back['kernel']}, not {node.kernel}. Check its boot loader and restart it, or"
+            f"{name} has booted kernel {back['kernel']}, not {node.kernel}. Check its boot loader and reboot it, or"
             f" pin the running kernel (proxmox-boot-tool kernel pin {back['kernel']})."
         )
     require_health_restored(run, name)

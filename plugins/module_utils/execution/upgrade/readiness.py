@@ -160,7 +160,11 @@ def wait_for_moves(task: UpgradeTask, vmids: Collection[int]) -> None:
 
     clock = task.session.clock
     wait(
-        no_guest_is_moving, clock, clock.monotonic() + task.request.settle_timeout, 5.0, "guests that are still moving"
+        no_guest_is_moving,
+        clock,
+        clock.monotonic() + task.request.settle_timeout,
+        5.0,
+        "guests that are still migrating",
     )
 
 

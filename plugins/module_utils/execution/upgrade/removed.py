@@ -27,7 +27,7 @@ def drop_removed_nodes(task: UpgradeTask, progress: UpgradeProgress) -> dict[str
     removed = {name: progress.nodes.pop(name) for name in sorted(gone & progress.nodes.keys())}
     if choices.to and choices.to <= gone and not (progress.all_done or task.request.abandon):
         raise Invalid(
-            f"The upgrade may only move guests to {join_with_and(sorted(choices.to))} (targets), and"
+            f"The upgrade may only migrate guests to {join_with_and(sorted(choices.to))} (targets), and"
             f" {singular_or_plural(sorted(choices.to), 'that node was', 'those nodes were')} removed from the cluster."
             " Give the upgrade up with state=abandoned, and start a new one."
         )

@@ -121,9 +121,9 @@ def from_variables(variables: Mapping[str, Any], explicit: Collection[str] = ())
         check_minimum(options, **{name: 0})
     check_minimum(options, max_nodes=0, stop_timeout=1)
     if options["restart_only"] and (options["goal"] or options["major"] or options["reboot"] == "never"):
-        raise Invalid("restart_only restarts nodes and installs nothing. Leave out goal, major and reboot=never.")
+        raise Invalid("restart_only reboots nodes and installs nothing. Leave out goal, major and reboot=never.")
     if options["restart_only"] and options["versions"]:
-        raise Invalid("restart_only restarts nodes and installs nothing. Leave out versions.")
+        raise Invalid("restart_only reboots nodes and installs nothing. Leave out versions.")
     known = (*CHECKS, *NODE_CHECKS, GUESTS_CHECK, *PART_CHECKS)
     for name in options["accept_checks"]:
         if name not in known and not name.isupper() and not is_own_check(name) and not name.startswith(SPARE):

@@ -70,7 +70,7 @@ def drain_round(run: UpgradeRun) -> None:
     plan = drain_hooks.plan_of_round(run)
     if unprepared := [name for name in progress.failed if progress.nodes[name].step is NodeStep.DRAIN]:
         run.fail(
-            progress.nodes_at(NodeStep.DRAIN), f"it was not emptied, because {format_short_list(unprepared)} has failed"
+            progress.nodes_at(NodeStep.DRAIN), f"it was not drained, because {format_short_list(unprepared)} has failed"
         )
     if names := progress.nodes_at(NodeStep.DRAIN):
         with run.failing(*names):

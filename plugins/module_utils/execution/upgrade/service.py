@@ -194,7 +194,7 @@ def handle_onboot(run: UpgradeRun, name: str) -> None:
     else:
         ours = {guest.vmid for guest in run.lease.record.stopped}
         others = [guest.label for guest in guests if guest.vmid not in ours]
-        run.note(name, notes=[f"{label} was stopped and has onboot, so the restart starts it." for label in others])
+        run.note(name, notes=[f"{label} was stopped and has onboot, so the reboot starts it." for label in others])
 
 
 def _turn_onboot_off(run: UpgradeRun, name: str, guests: list[Guest]) -> None:

@@ -79,10 +79,10 @@ def require_serving(run: UpgradeRun) -> None:
     if failing and not accepted:
         labels = format_short_list([guest.label for guest in failing], 20)
         raise TaskFailed(
-            f"{labels} passed the proof before and {singular_or_plural(failing, 'does', 'do')} not now."
+            f"{labels} passed the health check before and {singular_or_plural(failing, 'does', 'do')} not now."
             f" Fix that, or accept it with accept_checks={GUESTS_CHECK}."
         )
     run.progress.proven = tuple(set(run.progress.proven) - {guest.vmid for guest in failing})
     for guest in failing:
-        text = f"{guest.label} no longer passes its proof (accept_checks={GUESTS_CHECK})."
+        text = f"{guest.label} no longer passes its health check (accept_checks={GUESTS_CHECK})."
         run.warn(guest.node if guest.node in run.progress.nodes else next(iter(run.progress.nodes)), text)

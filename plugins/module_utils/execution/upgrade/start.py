@@ -284,7 +284,7 @@ def _make_plan(
         operator.show_plan(new_plan, state, policy, forecast(new_plan))
     returns = {step.number for step in new_plan.steps if step.kind is StepKind.HOME and not step.renews}
     if staying := [f"{stay.label}: {stay.why}" for stay in new_plan.stays if stay.step in returns]:
-        task.report.say(f"Not moved back: {format_short_clauses(staying, 10)}.", "yellow")
+        task.report.say(f"Not migrated back: {format_short_clauses(staying, 10)}.", "yellow")
     if any(row.get("refreshed") is False for row in needs.values()):
         task.report.say(
             "Check mode has not asked the repositories: the real run may find more updates, or one that fails to"

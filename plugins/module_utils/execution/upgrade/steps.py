@@ -119,7 +119,7 @@ def _dispatch_step(run: UpgradeRun, options: Mapping[str, Any]) -> dict[str, Any
                 due = node.allow_hook(run, name, options["hook"])
                 return {"due": due, "goal": run.progress.choices.goal, "versions": run.progress.versions_for(name)}
             if step == "fail_hook":
-                run.fail([name], f"your tasks for '{options['hook']}' failed: {options['why']}")
+                run.fail([name], f"the hook '{options['hook']}' failed: {options['why']}")
             else:
                 _ON_NODE[step](run, name)
                 return {"due": True}
@@ -132,7 +132,7 @@ def _hook_between_rounds(run: UpgradeRun, name: str, options: Mapping[str, Any])
     The node is in service, and need not be part of the upgrade. So a failure is that of the whole run.
     """
     if options["step"] == "fail_hook":
-        raise TaskFailed(f"{name}: your tasks for '{options['hook']}' failed: {options['why']}")
+        raise TaskFailed(f"{name}: the hook '{options['hook']}' failed: {options['why']}")
     if options["step"] == "end_hook":
         drain_hooks.finish(run, name)
         return {}

@@ -168,7 +168,7 @@ def note_installed(run: UpgradeRun, name: str, versions: Versions) -> None:
         return
     if "install" in run.request.hooks and goal and exceeds_goal(manager, goal) and not exceeds_goal(node.before, goal):
         raise TaskFailed(
-            f"Your tasks for 'install' have given {name} Proxmox VE {manager}, which is newer than the goal {goal}."
+            f"The hook 'install' has given {name} Proxmox VE {manager}, which is newer than the goal {goal}."
             " Guests may be unable to leave it again. Let them include install.yml of the role, or give the upgrade"
             " up and start one without goal."
         )
