@@ -31,7 +31,7 @@ options:
 options:
   wait:
     description:
-      - With V(false), only the first moves are started, and the result has C(follow).
+      - With V(false), only the first migrations are started, and the result has C(follow).
       - Deprecated, and will be removed in version 2.0.0. Use C(async) instead.
     type: bool
 """

@@ -13,9 +13,9 @@ class ModuleDocFragment:
 options:
   allow_stop:
     description:
-      - Whether to shut down a running container, move its volumes, and start it again, even after a failure. This also
-        applies to a VM if only the storage ID of a disk changes. A VM is also shut down for a disk that
-        cannot move while it runs, such as a TPM state, after the other disks have moved.
+      - Whether to shut down a running container or VM if its disks cannot be moved otherwise, and start it again, even
+        after a failure. A container always needs this. A VM needs it if only the storage ID of a disk changes, or for a
+        disk that cannot move while it runs, such as a TPM state, after the other disks have moved.
       - The shutdown is noted in the cluster first, so the next run starts a guest that an interrupted one has left off.
         A guest that you have shut down yourself stays off.
     type: bool
@@ -26,8 +26,8 @@ options:
     default: 3m
   bwlimit:
     description:
-      - Limit of each move in KiB/s; V(0) means no limit. Without special privileges, you can only go below the limits
-        of the datacenter and the storages.
+      - Limit of each disk move in KiB/s; V(0) means no limit. Without special privileges, you can only go below the
+        limits of the datacenter and the storages.
     type: str
 """
 
@@ -126,7 +126,7 @@ options:
         be a dictionary with C(bridge) and C(vlan).
     type: raw
   cpu:
-    description: CPU type. V(host) is the fastest, but then the VM can only move to nodes with the same processor.
+    description: CPU type. V(host) is the fastest, but then the VM can only migrate to nodes with the same CPU.
     type: str
     default: x86-64-v2-AES
   firmware:
@@ -163,7 +163,7 @@ options:
     type: str
     default: ""
   boot_timeout:
-    description: How long to wait for the proof, in seconds or for example V(10m).
+    description: How long to wait for the health check, in seconds or for example V(10m).
     type: str
     default: 5m
 """
@@ -205,7 +205,7 @@ options:
       link_mbit:
         description:
           - Speed of the migration network in Mbit/s, which the API does not know. Used for estimates, and to check
-            whether encryption is slower than the link. Without it and without observed moves, V(10000) is assumed.
+            whether encryption is slower than the link. Without it and without observed migrations, V(10000) is assumed.
         type: float
       min_link_mbit:
         description: Minimum speed in Mbit/s of the links that migrations use. Only
@@ -243,7 +243,7 @@ options:
     required: true
   reboot:
     description:
-      - When RV(reboot) is true. With V(auto), if an update only takes effect after a restart, such as a kernel,
+      - When RV(reboot) is true. With V(auto), if an update only takes effect after a reboot, such as a kernel,
         microcode or Ceph.
     type: str
     choices: [auto, always, never]

@@ -13,39 +13,40 @@ class ModuleDocFragment:
 options:
   parallel:
     description:
-      - Maximum number of simultaneous moves; V(0) means no limit. Drains and upgrades count them for each node that is
-        emptied.
+      - Maximum number of simultaneous migrations; V(0) means no limit. Drains and upgrades count them for each node
+        that is drained.
     type: int
     default: 4
   parallel_target:
     description:
-      - Maximum number of simultaneous moves to one node; V(0) means no limit. Defaults to V(4) in drains and upgrades.
+      - Maximum number of simultaneous migrations to one node; V(0) means no limit. Defaults to V(4) in drains and
+        upgrades.
     type: int
   parallel_cluster:
-    description: Maximum number of simultaneous moves in the cluster; V(0) means no limit.
+    description: Maximum number of simultaneous migrations in the cluster; V(0) means no limit.
     type: int
   max_down:
     description:
       - "Disruption budgets. For each tag, how many of its guests may be down at once, such as V({dns: 1})."
-      - Containers are down while they move. Guests that are shut down, or already down, count too. Work that cannot
+      - Containers are down while they migrate. Guests that are shut down, or already down, count too. Work that cannot
         keep a budget is refused.
-      - The guests with such a tag are also kept apart, as by a preferred rule in O(placement).
+      - The guests with such a tag are also placed on separate nodes, as by a preferred rule in O(placement).
     type: dict
   max_pause:
     description:
       - If a VM changes its memory faster than it is sent, Proxmox VE keeps doubling the time for which the VM may be
-        paused at the end. Cancel the move when that time exceeds this one, such as V(500ms) or V(2s). The VM then
+        paused at the end. Cancel the migration when that time exceeds this one, such as V(500ms) or V(2s). The VM then
         keeps running on its node. By default, or with V(0), there is no limit.
-      - Drains, upgrades and moves of several guests try such a VM once more, with no other migration on its link.
+      - Drains, upgrades and migrations of several guests try such a VM once more, with no other migration on its link.
       - A VM whose own C(migrate_downtime) is longer is refused before the start (finding C(pause-above-limit)).
-      - This is a best effort. If the move ends before it is cancelled, a warning reports the longer pause.
-      - For guests under HA, it needs C(Sys.Modify) on C(/nodes/{node}).
+      - This is a best effort. If the migration ends before it is cancelled, a warning reports the longer pause.
+      - For HA-managed guests, it needs C(Sys.Modify) on C(/nodes/{node}).
     type: str
   bwlimit:
     description:
-      - Limit of each move in KiB/s, or such as V(100M); V(0) means no limit. Without special privileges, you can only
-        go below the limits of the datacenter and the storages.
-      - The HA manager ignores it. M(pve.mobility.migrate) therefore refuses it for guests under HA.
+      - Limit of each migration in KiB/s, or such as V(100M); V(0) means no limit. Without special privileges, you can
+        only go below the limits of the datacenter and the storages.
+      - The HA manager ignores it. M(pve.mobility.migrate) therefore refuses it for HA-managed guests.
     type: str
   link_mbit:
     description:
@@ -59,25 +60,25 @@ options:
       - Target storage for disks on local storage. Give one storage for all disks, or a mapping of source to target
         storage, also in the notation of Proxmox VE, such as V(tank:other,nfs). There, the last one is for all sources
         that are not listed.
-      - A move is blocked if the storage does not exist, is not available on the target, or does not allow disks.
+      - A migration is blocked if the storage does not exist, is not available on the target, or does not allow disks.
       - Disks on shared storage and disks that are replicated to the target keep their storage. The finding
         C(mapping-ignored) reports this.
-      - As with O(bwlimit), not for guests under HA.
+      - As with O(bwlimit), not for HA-managed guests.
     type: raw
   with_conntrack_state:
     description:
       - Whether a live migration transfers the firewall's connection tracking state, so that connections survive.
       - By default it does if both nodes run Proxmox VE 9.0 or later, unless the firewall of the cluster or of the VM is
-        off. There is nothing to transfer then, and the move and its pause are shorter without it.
-      - The HA manager drops it before 9.3. From 9.3 on, V(true) makes M(pve.mobility.migrate) send the move of an HA
-        guest to the HA manager directly, which needs C(Sys.Console) on C(/).
+        off. There is nothing to transfer then, and the migration and its pause are shorter without it.
+      - The HA manager drops it before 9.3. From 9.3 on, V(true) makes M(pve.mobility.migrate) send the migration of an
+        HA guest to the HA manager directly, which needs C(Sys.Console) on C(/).
     type: bool
   trim:
     description:
-      - A live move to LVM-thin allocates the whole disk. With V(true), the guest agent of such a VM is asked to trim
-        its file systems after the moves, and C(thin_space) in the result says what that has freed.
+      - A live migration to LVM-thin allocates the whole disk. With V(true), the guest agent of such a VM is asked to
+        trim its file systems after the migrations, and C(thin_space) in the result says what that has freed.
       - It needs the guest agent, C(discard=on) for the disk, and C(VM.GuestAgent.FileSystemMgmt) (the feature C(trim)).
-        A VM that cannot be trimmed is a warning. Without O(trim), the result says what the moves have cost.
+        A VM that cannot be trimmed is a warning. Without O(trim), the result says what the migrations have cost.
     type: bool
     default: false
     version_added: 1.4.0
@@ -89,28 +90,30 @@ options:
     type: str
     default: 3m
   restart_timeout:
-    description: The time for the shutdown of a restart migration, instead of O(stop_timeout) and C(down).
+    description: How long a container or VM may take to shut down for a restart migration. Replaces O(stop_timeout) and
+      C(down).
     type: str
   sync_first:
     description:
-      - Run the replication job to the target before a guest moves, so that little is left to copy.
+      - Run the replication job to the target before a guest migrates, so that little is left to copy.
       - By default, this happens if such a job exists and its last run is older than O(sync_max_age).
     type: bool
   sync_max_age:
-    description: Age in seconds from which a replica is updated before the move.
+    description: Age in seconds from which a replica is updated before the migration.
     type: str
     default: 15m
   proof:
     description:
-      - What shows that a running guest serves after it was moved or started. Only then does it count as done, also for
-        O(max_down). V(HOST:PORT), such as V({name}.example.org:53), has to accept connections from the controller.
+      - A health check that shows that a running guest works after it was migrated or started. Only then does it count
+        as done, also for O(max_down). V(HOST:PORT), such as V({name}.example.org:53), has to accept connections from
+        the controller.
       - A port or a command is checked inside the guest. For VMs that needs the guest agent and
         C(VM.GuestAgent.Unrestricted) (the feature C(proof)).
         Only a recovery and a rolling upgrade can do it in containers; other work refuses
-        to move them.
+        to migrate them.
       - It is read before the work too. A guest that fails then is reported, has nothing to prove afterwards, and counts
         as down for O(max_down).
-      - By default, a moved guest only has to run, and a recovered one proves its boot as in
+      - By default, a migrated guest only has to run, and a recovered one is checked as in
         M(pve.mobility.failover_drill).
     type: str
     default: ""
@@ -119,7 +122,7 @@ options:
     type: dict
     default: {}
   boot_timeout:
-    description: Seconds to wait for the proof of each guest, or a duration such as V(10m).
+    description: Seconds to wait for the health check of each guest, or a duration such as V(10m).
     type: str
     default: 5m
   policy:
@@ -137,8 +140,8 @@ options:
         See R(Placement rules, ansible_collections.pve.mobility.docsite.placement).
       - Each rule has a C(name), C(guests) as a selector, and C(keep) (V(apart), V(together) or V(home)), C(nodes),
         or both.
-      - With C(strict), a move that would break the rule is blocked. Otherwise the rule yields, with a warning, if the
-        guest has no other place.
+      - With C(strict), a migration that would break the rule is blocked. Otherwise the rule yields, with a warning, if
+        the guest has no other place.
       - With C(ha), M(pve.mobility.apply) also keeps it as a rule of HA, with the C(priorities) of its nodes.
       - Rules of HA, and the tags C(plb_affinity_*), C(plb_anti_affinity_*) and C(plb_pin_*) of ProxLB, always count.
     type: raw

@@ -19,7 +19,7 @@ options:
       - With C(pve_exact), what they leave out has to be at its default, and guests without a rule have no replicas.
       - C(pve_cluster) has the C(name) and the C(ca_fingerprint) of the only cluster that they are for. C(pve_guests)
         has a line with ID and name for each guest that existed when they were exported. C(pve_identities)
-        tells a renamed guest from a new one with the same ID.
+        distinguishes a renamed guest from a new one with the same ID.
     type: dict
   file:
     description:

@@ -34,7 +34,7 @@ options:
     description:
       - What the account is used for. The page on privileges lists what each feature needs and what a stolen token could
         do.
-      - V(everyday) stands for those of audits, moves of guests and disks, replicas and drains.
+      - V(everyday) covers audits, migrations, disk moves, replication and drains.
       - Required unless O(state=absent).
     type: list
     elements: str
@@ -136,7 +136,7 @@ EXAMPLES = r"""
   check_mode: true
   diff: true
 
-- name: Create a token that may move the guests of a pool and expires at the end of the year
+- name: Create a token that may migrate the guests of a pool and expires at the end of the year
   pve.mobility.api_access:
     features: [audit, migrate]
     user: shop@pve

@@ -17,7 +17,7 @@ description:
   - It plans all steps first, prints them with an estimate and the ID of the plan, and takes no others. A step that is
     not allowed, is not possible or fails only stops those that rest on it. The task fails unless a new comparison at
     the end finds no drift.
-  - A storage is only emptied and removed if it has C(state=absent), and its disks only go to its C(move_to). The
+  - A storage is only drained and removed if it has C(state=absent), and its disks only go to its C(move_to). The
     exception is an ID whose dataset has another ID in the variables. Nothing is copied then, replicas included. Guests
     are shut down for a moment, and their replication is paused until the old ID is gone. Snapshots need the node in the
     inventory, with SSH as root.
@@ -40,8 +40,8 @@ attributes:
 options:
   allow:
     description:
-      - V(moves) of guests and disks, V(stops) of guests, which a move of a container or a change of a storage ID needs,
-        and V(removals) of replicas, storage IDs and the sources of copied disks.
+      - V(moves) for migrations and disk moves, V(stops) of guests, which a container migration or a change of a storage
+        ID needs, and V(removals) of replicas, storage IDs and the sources of copied disks.
       - V(removals) is also needed to unset a limit or a network, to disable a job, and to take a storage from a node
         that has replicas on it.
       - V(repairs) sets the old volumes of a replica aside, if its job fails on them. They are never deleted.
@@ -66,7 +66,7 @@ options:
     default: []
     version_added: 1.1.0
   accept:
-    description: IDs of findings that do not stop a move.
+    description: IDs of findings that do not stop a migration or disk move.
     type: list
     elements: str
     default: []
@@ -80,7 +80,7 @@ seealso:
 """
 
 EXAMPLES = r"""
-- name: Keep the web servers apart, and move them if need be
+- name: Keep the web servers on separate nodes, and migrate them if necessary
   pve.mobility.apply:
     wanted:
       pve_placement:

@@ -8,19 +8,19 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: cluster_info
-short_description: Read the state of a cluster as a snapshot
+short_description: Read the state of a cluster into a cluster snapshot
 version_added: 1.0.0
 author: pve.mobility contributors (@pve-mobility)
 description:
   - Returns nodes, guests, storages, replication, HA and everything else that decides where guests can run. Checks and
-    plans use this snapshot, so you can read it once and use it many times.
+    plans use this cluster snapshot, so you can read it once and use it many times.
   - Data that the user may not read, or that an offline node cannot provide, is listed in RV(unknown).
   - V(nodes) and V(guests) alone cost 1 request. V(all) costs at most 22 requests for the cluster, 5 for each online
     node, 1 for each node with running VMs and 1 for each guest, and a few more where versions of QEMU differ, guests
-    are moving, or local storages hold cloud-init drives, snippets, unused disks, or disks of stopped or HA guests, or
-    VMs have ISO images. A guest with snapshots costs 1 more, and 1 for each snapshot. So does a local disk that
-    might not fit on another storage, a running VM with a local disc, a node with ZFS or LVM-thin, a node that
-    uses much memory beside its guests, and a running container if at most 200 guests are read.
+    are migrating, or local storages hold cloud-init drives, snippets, unused disks, or disks of stopped or HA guests,
+    or VMs have ISO images. A guest with snapshots costs 1 more, and 1 for each snapshot. So does a local disk that
+    might not fit on another storage, a running VM with a local ISO, a node with ZFS or LVM-thin, a node that uses much
+    memory beside its guests, and a running container if at most 200 guests are read.
   - RV(strays) cost 1 request, 1 for each shared storage of disks, and 1 for each local one on each node.
   - V(history) costs up to 4 more requests for each node, and at least one for each log.
   - With a password instead of a token, each of up to 8 parallel connections requests a ticket first.
@@ -47,8 +47,8 @@ options:
     default: 10
   anonymize:
     description:
-      - Replace names, addresses, tags, pools, paths and comments, so that you can share the snapshot. IDs of guests,
-        versions, sizes and states stay.
+      - Replace names, addresses, tags, pools, paths and comments, so that you can share the cluster snapshot. IDs of
+        guests, versions, sizes and states stay.
       - A name gets the same replacement everywhere, and addresses stay in their network.
     type: bool
     default: false
@@ -252,8 +252,8 @@ unsearched:
   sample: [local-zfs]
 volumes:
   description:
-    - Volumes on local storage that decide whether a guest can move. These are hook scripts, cloud-init drives on other
-      nodes than their VM, and disks of guests that the HA manager keeps stopped. Without C(Datastore.Allocate) on
+    - Volumes on local storage that decide whether a guest can migrate. These are hook scripts, cloud-init drives on
+      other nodes than their VM, and disks of guests that the HA manager keeps stopped. Without C(Datastore.Allocate) on
       C(/storage) the list may be incomplete.
   returned: when V(storages) and V(guest_configs) are in O(subset)
   type: list
@@ -279,7 +279,7 @@ ha:
     {master: pve1, timestamp: 1795413601, quorate: true, services: {}, nodes: {pve1: online}, results: [],
     disarm_mode: null, written: {pve1: 1795413596}}
 ha_resources:
-  description: Guests under HA, with the requested state. C(group) is their HA group before 9.0.
+  description: HA-managed guests, with the requested state. C(group) is their HA group before 9.0.
   returned: when V(ha) is in O(subset)
   type: list
   elements: dict
@@ -297,7 +297,7 @@ ha_rules:
     [{id: home, type: node-affinity, sids: ["vm:104"], positive: true, nodes: {pve1: 2, pve2: 0}, strict: true,
     disabled: false, errors: [], group: false, failback: true}]
 options:
-  description: Datacenter options for moves; V(null) if they could not be read.
+  description: Datacenter options for migrations; V(null) if they could not be read.
   returned: when V(options) is in O(subset)
   type: dict
   sample:

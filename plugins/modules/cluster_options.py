@@ -83,20 +83,20 @@ options:
         description: Whether a service may start on a different node than before.
         type: bool
       ha_auto_rebalance:
-        description: Whether running services are moved to balance the load.
+        description: Whether running services are migrated to balance the load.
         type: bool
       ha_auto_rebalance_threshold:
-        description: Imbalance in per cent from which services are moved.
+        description: Imbalance in per cent from which services are migrated.
         type: float
       ha_auto_rebalance_method:
-        description: How to choose the service to move.
+        description: How to choose the service to migrate.
         type: str
         choices: [bruteforce, topsis]
       ha_auto_rebalance_hold_duration:
         description: Number of rounds that the imbalance must last.
         type: int
       ha_auto_rebalance_margin:
-        description: Minimum improvement by a move, in per cent.
+        description: Minimum improvement by a migration, in per cent.
         type: float
   next_id:
     description: Numbers that Proxmox VE proposes for new guests.

@@ -22,8 +22,8 @@ description:
   - Ceph must also allow the OSDs, monitors and metadata servers of O(without), or of each single node, to stop. With
     O(node), its daemons must run the installed version. See R(Ceph, ansible_collections.pve.mobility.docsite.ceph).
   - The quorum is counted in votes, with those of a connected QDevice. If V(quorum) is accepted, the check V(fencing)
-    still refuses to take out the nodes of O(without) if HA would then reset the other nodes.
-  - With O(node), checks whether a node is back after an upgrade and restart. It must be a member of the cluster again,
+    still refuses to take down the nodes of O(without) if HA would then reset the other nodes.
+  - With O(node), checks whether a node is back after an upgrade and reboot. It must be a member of the cluster again,
     with running services, active storages, the new version and kernel, and working replication.
   - After an upgrade from Proxmox VE 8, the HA manager turns HA groups into rules when all nodes run 9.0 or newer. With
     O(node), the check V(groups) makes sure that this is done.
@@ -46,7 +46,7 @@ options:
     description: Kernel that O(node) must run, such as V(7.0.2-1-pve).
     type: str
   booted_after:
-    description: Unix time, as in RV(time). O(node) must have been restarted since then.
+    description: Unix time, as in RV(time). O(node) must have been rebooted since then.
     type: int
   without:
     description: Nodes that may be offline or in maintenance mode.

@@ -8,30 +8,30 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: drain
-short_description: Move all guests off a node before maintenance
+short_description: Drain a node by migrating all its guests before maintenance
 version_added: 1.0.0
 author: pve.mobility contributors (@pve-mobility)
 description:
-  - Plans where each guest of a node goes, or uses a saved plan, and moves the guests, several at a time. Guests with
-    replicas move to those, so that only the changes are sent. The load is spread over the other nodes. If nodes run
+  - Plans where each guest of a node goes, or uses a saved plan, and migrates the guests, several at a time. Guests with
+    replicas migrate to those, so that only the changes are sent. The load is spread over the other nodes. If nodes run
     different releases, guests prefer those from which they can return.
-  - Guests under HA also move to their planned node before the node enters maintenance mode. Otherwise the HA manager
-    would choose the node itself and move them back later. Guests that an HA rule would move back at once are left for
-    maintenance mode and listed in RV(maintenance).
-  - Each move is checked again just before it starts. If it fails, the next best target is tried. A guest that cannot be
-    moved does not stop the others; O(pinned) decides what happens to it.
+  - HA-managed guests also migrate to their planned node before the node enters maintenance mode. Otherwise the HA
+    manager would choose the node itself and migrate them back later. Guests that an HA rule would migrate back at once
+    are left for maintenance mode and listed in RV(maintenance).
+  - Each migration is checked again just before it starts. If it fails, the next best target is tried. A guest that
+    cannot be migrated does not stop the others; O(pinned) decides what happens to it.
   - The drain is recorded in the cluster, so any controller can resume it or bring the guests back. After an
-    interruption, run the same task again. It waits for moves in progress, and moves no guest twice. A second run at
-    the same time fails, and reports who is at work.
-  - While the node is being emptied, no run of this collection sends guests to it. Guests that were already on their way
-    are waited for, and moved on.
+    interruption, run the same task again. It waits for migrations in progress, and migrates no guest twice. A second
+    run at the same time fails, and reports who is at work.
+  - While the node is being drained, no run of this collection sends guests to it. Guests that were already on their way
+    are waited for, and migrated to another node.
 notes:
   - "Privileges: those of M(pve.mobility.migrate) for each guest, those of M(pve.mobility.cluster_info) to plan, and
-    C(Sys.Audit) on the node to see other users' moves. For O(pinned) also C(VM.PowerMgmt) on the guests to
-    shut down and, if they are under HA, C(Sys.Console) on C(/). O(relax_ha_rules) needs that too. To take a disc out,
+    C(Sys.Audit) on the node to see other users' migrations. For O(pinned) also C(VM.PowerMgmt) on the guests to
+    shut down and, if they are HA-managed, C(Sys.Console) on C(/). O(relax_ha_rules) needs that too. To eject an ISO,
     C(VM.Config.CDROM). For a
     O(proof) inside a VM C(VM.GuestAgent.Unrestricted). With C(VM.GuestAgent.Audit), a VM that serves a storage is
-    recognized by its addresses. Missing privileges are reported before anything moves."
+    recognized by its addresses. Missing privileges are reported before anything migrates."
 extends_documentation_fragment:
   - pve.mobility.api
   - pve.mobility.attributes
@@ -45,15 +45,16 @@ extends_documentation_fragment:
   - pve.mobility.record
 options:
   node:
-    description: The node to empty. Required unless O(step) is given.
+    description: The node to drain. Required unless O(step) is given.
     type: str
   state:
     description:
-      - V(drained) moves all guests off the node.
-      - V(restored) starts the guests that were shut down because of O(pinned). It only moves back the guests
+      - V(drained) migrates all guests off the node.
+      - V(restored) starts the guests that were shut down because of O(pinned). It only migrates back the guests
         that O(placement) keeps at home.
-      - V(returned) also moves back the guests that the last drain of the node has moved. Guests that cannot return are
-        listed in RV(left). Without a recorded drain, it fails if the node looks drained, and otherwise warns.
+      - V(returned) also migrates back the guests that the last drain of the node has migrated. Guests that cannot
+        return are listed in RV(left). Without a recorded drain, it fails if the node looks drained, and otherwise
+        warns.
       - V(abandoned) gives the drain up. It starts the guests that were shut down, lists those that are away in
         RV(left), and removes the record, even a damaged one.
     type: str
@@ -61,11 +62,11 @@ options:
     default: drained
   pinned:
     description:
-      - What to do with running guests that cannot move. V(fail) fails before anything moves, V(skip) leaves them
-        running on the node. V(stop) shuts them down after all others have left, and not if a move has failed.
-      - V(auto), since 1.4.0, takes the first way that works. It takes out a disc that the target lacks, and uses the
-        target's ID of the same pool. Otherwise it moves a VM with a restart. Only the rest is shut down. A return
-        undoes these steps. See R(Make your guests movable,ansible_collections.pve.mobility.docsite.movable).
+      - What to do with running guests that cannot migrate. V(fail) fails before anything migrates, V(skip) leaves them
+        running on the node. V(stop) shuts them down after all others have left, and not if a migration has failed.
+      - V(auto), since 1.4.0, uses the first method that works. It ejects an ISO that the target lacks, and uses the
+        target's ID of the same pool. Otherwise it uses a restart migration for a VM. Only the rest is shut down. A
+        return undoes these steps. See R(Make your guests movable,ansible_collections.pve.mobility.docsite.movable).
       - A guest that is locked or paused cannot be shut down, so V(stop) and V(auto) fail for it as V(fail) does.
     type: str
     choices: [fail, auto, stop, skip]
@@ -79,7 +80,7 @@ options:
     version_added: 1.5.0
   relax_ha_rules:
     description:
-      - If an HA rule keeps guests apart and leaves no node for one of them, let two of them share a node. The rule is
+      - If a negative affinity rule leaves no node for a guest, let two of its guests share a node. The rule is
         disabled and recorded as a debt, and is enabled again when the guests are apart.
       - O(state=returned) and O(state=restored) both bring them apart.
     type: bool
@@ -91,17 +92,17 @@ options:
     aliases: [target, targets]
     elements: str
   order:
-    description: IDs of guests to move first, in this order.
+    description: IDs of guests to migrate first, in this order.
     type: list
     elements: int
   stopped:
-    description: Whether to move stopped guests too.
+    description: Whether to migrate stopped guests too.
     type: bool
     default: true
   exclude:
     description:
-      - Guests that are neither moved nor shut down, such as V(111), V(100-105), V(web*) or V(tags=gpu). A drain lists
-        them in RV(left), and RV(empty) is V(false) while one of them runs on the node.
+      - Guests that are neither migrated nor shut down, such as V(111), V(100-105), V(web*) or V(tags=gpu). A drain
+        lists them in RV(left), and RV(empty) is V(false) while one of them runs on the node.
     type: list
     elements: str
   maintenance:
@@ -137,7 +138,7 @@ options:
   plan:
     description:
       - A saved plan, such as RV(plan) of this module in check mode or RV(pve.mobility.preflight#module:plan), as data
-        or as the path of a JSON file on the machine where the module runs. Each move is still checked again.
+        or as the path of a JSON file on the machine where the module runs. Each migration is still checked again.
     type: raw
   step:
     description: Number of the step in O(plan) to run. Defaults to the step for O(node).
@@ -148,7 +149,7 @@ options:
         in C(~/.local/state/pve.mobility). A record that is not kept in the cluster is kept beside it.
     type: path
   timeout:
-    description: Maximum time for the whole run in seconds; V(0) means no limit. Moves in progress then continue.
+    description: Maximum time for the whole run in seconds; V(0) means no limit. Migrations in progress then continue.
     type: str
     default: "0"
 seealso:
@@ -162,12 +163,12 @@ EXAMPLES = r"""
     node: pve1
   check_mode: true
 
-- name: Empty pve1
+- name: Drain pve1
   pve.mobility.drain:
     node: pve1
     report: "drain-pve1.html"
 
-- name: Empty pve1 with two moves at a time, and shut down guests that cannot move
+- name: Drain pve1 with two migrations at a time, and shut down guests that cannot migrate
   pve.mobility.drain:
     node: pve1
     policy:
@@ -180,7 +181,7 @@ EXAMPLES = r"""
     node: pve1
     state: restored
 
-- name: Also bring back the guests that were moved
+- name: Also bring back the guests that were migrated
   pve.mobility.drain:
     node: pve1
     state: returned
@@ -194,8 +195,8 @@ node:
   sample: pve1
 empty:
   description:
-    - Whether no guest is running on the node and none is moving to it. With O(state=returned), whether no move back has
-      failed.
+    - Whether no guest is running on the node and none is migrating to it. With O(state=returned), whether no migration
+      back has failed.
     - V(null) if that is unknown, because the account can read that it has C(NoAccess) on a guest or pool.
   returned: success
   type: bool
@@ -227,11 +228,12 @@ moves:
       C(msg), or V(maintenance) (it leaves when the node enters maintenance mode).
     - C(planned) is the planned target, C(planned_start_s) its planned start in seconds after that of the plan,
       C(planned_s) its planned duration. C(attempts) is the number of targets tried.
-      C(ran) is whether the guest worked when its move began.
+      C(ran) is whether the guest worked when its migration began.
     - C(node), C(status) and C(lock) are those at the end of the run, at the Unix time C(seen_at). C(status) is
       V(unknown) if the node does not answer. The task fails if a guest that ran is off, halted or unknown then, unless
-      a user has stopped or paused it. C(harm) is a sentence about a guest that has died of its move or after it.
-    - C(qemu) is the version of QEMU on the target of a live move.
+      a user has stopped or paused it. C(harm) is a sentence about a guest that crashed during its migration or after
+      it.
+    - C(qemu) is the version of QEMU on the target of a live migration.
   returned: success
   type: list
   elements: dict
@@ -243,7 +245,7 @@ isos:
     - Each ISO that the drain has ejected.
     - C(state) is V(ejected) until the VM returns, then V(inserted). It is V(replaced) if somebody has changed the
       drive, and V(unknown) if that cannot be read.
-  returned: after guests were moved
+  returned: after guests were migrated
   type: list
   elements: dict
   version_added: 1.5.0
@@ -261,12 +263,12 @@ left:
   type: list
   elements: dict
   sample:
-    [{vmid: 120, name: gpu-farm, status: running, fate: holds, why: hostpci0 is a physical device of pve1, remedy: stop
+    [{vmid: 120, name: gpu-farm, status: running, fate: holds, why: hostpci0 uses passthrough on pve1, remedy: stop
     it}]
 in_the_way:
   description:
-    - The guests that still run on the node, without those of O(exclude). With O(maintenance=true), guests under HA are
-      left out too, because maintenance mode moves them.
+    - The guests that still run on the node, without those of O(exclude). With O(maintenance=true), HA-managed guests
+      are left out too, because maintenance mode migrates them.
   returned: with O(state=drained)
   type: list
   elements: str
@@ -303,14 +305,14 @@ started:
   elements: dict
   sample: []
 misses:
-  description: Failed moves. Other targets were tried for their guests.
+  description: Failed migrations. Other targets were tried for their guests.
   returned: success
   type: list
   elements: dict
   sample: [{"vmid": 104, "name": "billing-db", "source": "pve1", "target": "pve3", "why": "vmbr7 is missing there"}]
 casualties:
   description:
-    - Guests that ran before, and are down at the end or were restarted by HA after their live move.
+    - Guests that ran before, and are down at the end or were restarted by HA after their live migration.
     - C(command) starts the guest, on its C(node). The task fails then, so look for this in C(failure).
   returned: success
   type: list
@@ -324,7 +326,7 @@ maintenance:
   elements: int
   sample: []
 summary:
-  description: Total number of guests, moved and failed guests, bytes sent, and seconds.
+  description: Total number of guests, migrated and failed guests, bytes sent, and seconds.
   returned: success
   type: dict
   sample: {"guests": 8, "moved": 8, "failed": 0, "bytes": 22764375866, "seconds": 62.5}
@@ -334,22 +336,22 @@ duration_s:
   type: float
   sample: 62.5
 lost:
-  description: The protection that the moves have cost. C(what) is V(backup), V(offsite) or V(running).
+  description: The protection that the migrations have cost. C(what) is V(backup), V(offsite) or V(running).
   returned: success
   type: list
   elements: dict
   sample: [{vmid: 104, what: backup, message: "104 db is backed up by job evening on pve1, but not on pve2"}]
 thin_space:
   description:
-    - What live moves have cost on LVM-thin, where they allocate whole disks. C(filled) and C(trimmed) have VMIDs.
+    - What live migrations have cost on LVM-thin, where they allocate whole disks. C(filled) and C(trimmed) have VMIDs.
     - C(cost_bytes) is what the pools hold more than before, and C(freed_bytes) what O(trim) has freed. They are null
       if that is unknown. C(not_trimmed) has the reasons.
-  returned: when a running VM has moved to LVM-thin
+  returned: when a running VM has migrated to LVM-thin
   type: dict
   sample: {filled: [104], cost_bytes: 0, freed_bytes: 64424509440, trimmed: [104], not_trimmed: []}
   version_added: 1.4.0
 warnings:
-  description: Warnings of all moves, and volumes that failed moves left on their targets.
+  description: Warnings of all migrations, and volumes that failed migrations left on their targets.
   returned: when there are any
   type: list
   elements: str

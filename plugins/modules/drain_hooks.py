@@ -31,7 +31,7 @@ options:
   step:
     description:
       - V(load) checks O(files) as C(--syntax-check) would.
-      - V(wait) waits for moves in progress from the node, V(wait_back) for those to it.
+      - V(wait) waits for migrations in progress from the node, V(wait_back) for those to it.
       - V(add) records O(guests). V(due) returns the recorded guests that run again.
       - V(settle) removes O(guests) from the record, and warns of the others. V(abandon) then removes those too.
     type: str
@@ -73,7 +73,7 @@ owed:
   description: A sentence that names the other guests; empty if there are none.
   returned: by the steps settle and abandon
   type: str
-  sample: Your tasks for after_drain have not run for pve1, with the guests 120 gpu.
+  sample: The hooks for after_drain have not run for pve1, with the guests 120 gpu.
 failure:
   description: Details. C(kind) is one of R(these errors, ansible_collections.pve.mobility.docsite.errors).
   returned: failure

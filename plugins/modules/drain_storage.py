@@ -51,7 +51,7 @@ attributes:
       - Shows the storage of each volume before and after.
 options:
   storage:
-    description: The storage to empty.
+    description: The storage to drain.
     type: str
     required: true
   targets:
@@ -105,7 +105,7 @@ EXAMPLES = r"""
   check_mode: true
   register: plan
 
-- name: Empty it during the night, four guests at a time, at 100 MiB/s each
+- name: Drain it during the night, four guests at a time, at 100 MiB/s each
   pve.mobility.drain_storage:
     storage: nfs-old
     targets: [ceph-ssd, ceph-hdd]

@@ -14,7 +14,8 @@ author: pve.mobility contributors (@pve-mobility)
 description:
   - Lists each ZFS storage, option of migrations, replicated guest and placement rule with what is wanted and what was
     found. Each is V(ok), V(drifted), or V(unknown) if it could not be read.
-  - A move to a replica, a reversed job, and what a recorded drain, upgrade or recovery has changed are no drift.
+  - A migration to a replica, a reversed job, and what a recorded drain, upgrade or recovery has changed do not count as
+    drift.
   - Drift does not fail the task; see RV(state). The playbook C(pve.mobility.drift) fails on it.
   - A guest that a rule names and that is gone is one drifted item, and so is a rule that selects no guest.
   - The task fails for the variables of another cluster, and for a rule that names a node that is gone or contradicts

@@ -71,7 +71,7 @@ options:
     type: int
     default: 4
   timeout:
-    description: How long to wait for the proof of each guest, in seconds or for example V(10m).
+    description: How long to wait for the health check of each guest, in seconds or for example V(10m).
     type: str
     default: 5m
   first_vmid:
@@ -112,7 +112,7 @@ summary:
   description: The result in one sentence.
   returned: success
   type: str
-  sample: 9 of 10 guests booted from replicas, 1 started without proof.
+  sample: 9 of 10 guests booted from replicas, 1 started without a health check.
 guests:
   description: The guests. Each also has C(vmid) and C(name).
   returned: success
@@ -122,14 +122,14 @@ guests:
     node: {description: Node with the replica that was tested., type: str, sample: pve2}
     state:
       description:
-        - V(booted) with a proof, V(started) without one, V(failed), or V(planned) in check mode.
+        - V(booted) with a passed health check, V(started) without one, V(failed), or V(planned) in check mode.
       type: str
       sample: booted
     result:
       description: The state in words.
       type: str
       sample: "booted on pve2 in 41 s: the guest agent answers"
-    boot_s: {description: Seconds from the start to the proof., type: int, sample: 41}
+    boot_s: {description: Seconds from the start until the health check passed., type: int, sample: 41}
     proof: {description: What was observed., type: str, sample: the guest agent answers}
     problem: {description: What went wrong., type: str, sample: It has no replica on a node that is online.}
     age_s: {description: Age of the copy at the start of the drill in seconds., type: int, sample: 512}

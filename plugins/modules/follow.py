@@ -8,16 +8,16 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: follow
-short_description: Wait for running moves and tasks
+short_description: Wait for running migrations, disk moves and tasks
 version_added: 1.0.0
 author: pve.mobility contributors (@pve-mobility)
 description:
-  - Waits until moves of guests and other tasks have really ended.
+  - Waits until migrations and other tasks have really ended.
   - The task prints its progress, one line per step. On a remote host it prints none. Use O(wait=false) in a loop there.
-  - A failed move does not make this task fail. Check RV(guests[].state) or RV(failed_count).
+  - A failed migration does not make this task fail. Check RV(guests[].state) or RV(failed_count).
 notes:
   - "Privileges: C(VM.Audit) on C(/vms/{vmid}); C(Sys.Audit) on C(/nodes/{node}) for other users' tasks; for guests
-    under HA C(Sys.Audit) on C(/)."
+    managed by HA C(Sys.Audit) on C(/)."
 extends_documentation_fragment:
   - pve.mobility.api
   - pve.mobility.attributes.info
@@ -26,8 +26,8 @@ extends_documentation_fragment:
 options:
   guests:
     description:
-      - Guests whose moves to wait for, each given by ID, name, or the RV(pve.mobility.migrate#module:follow) value of
-        M(pve.mobility.migrate).
+      - Guests whose migrations to wait for, each given by ID, name, or the RV(pve.mobility.migrate#module:follow) value
+        of M(pve.mobility.migrate).
     type: list
     elements: raw
   tasks:
@@ -44,11 +44,11 @@ seealso:
 """
 
 EXAMPLES = r"""
-- name: Wait until the billing database has moved
+- name: Wait until the billing database has migrated
   pve.mobility.follow:
     guests: [billing-db]
 
-- name: Start a move without waiting for it
+- name: Start a migration without waiting for it
   pve.mobility.migrate:
     guest: 104
     target: pve3
@@ -70,15 +70,15 @@ finished:
   type: bool
   sample: true
 failed_count:
-  description: Number of failed moves and tasks.
+  description: Number of failed migrations and tasks.
   returned: success
   type: int
   sample: 0
 guests:
   description:
-    - The moves, in the order of O(guests). Each also has C(source), C(target), C(ha) and C(task), and at its end the
-      other values that M(pve.mobility.migrate) returns.
-    - C(follow) can be given to O(guests) again. A move of M(pve.mobility.move_disk) also has C(disk).
+    - The migrations, in the order of O(guests). Each also has C(source), C(target), C(ha) and C(task), and at its end
+      the other values that M(pve.mobility.migrate) returns.
+    - C(follow) can be given to O(guests) again. A disk move by M(pve.mobility.move_disk) also has C(disk).
   returned: success
   type: list
   elements: dict
@@ -86,7 +86,7 @@ guests:
     vmid: {description: ID of the guest., type: int, sample: 104}
     name: {description: Its name., type: str, sample: billing-db}
     state:
-      description: V(running), V(done), V(failed), or V(idle) if it is not being moved.
+      description: V(running), V(done), V(failed), or V(idle) if it is not being migrated.
       type: str
       sample: running
     summary:
@@ -95,7 +95,7 @@ guests:
       sample: 104 billing-db moved from pve1 to pve3 in 552 s, paused for 64 ms
     waiting_for_ha: {description: Whether the HA manager has yet to start the move., type: bool, sample: false}
     elapsed_s:
-      description: Seconds since the move was requested, or since this task started to follow it.
+      description: Seconds since the migration was requested, or since this task started to follow it.
       type: float
       sample: 12.4
     progress:

@@ -13,7 +13,7 @@ version_added: 1.0.0
 author: pve.mobility contributors (@pve-mobility)
 description:
   - Makes sure that a VM exists that was made from the source. The first line of its notes says where it comes from, so
-    it can be renamed or moved, and is not imported again. Another O(vmid) or O(name) asks for a second VM.
+    it can be renamed or migrated, and is not imported again. Another O(vmid) or O(name) asks for a second VM.
   - The source is only read.
   - Before the import, the module checks whether the VM is running on the old host, has snapshots, has disks that cannot
     be read, fits on the storage, and gets devices for which it has drivers.
@@ -113,12 +113,12 @@ result:
   type: str
   sample: "imported to pve1, boots: the guest agent answers"
 problem:
-  description: The likely reason why there is no proof that the VM boots.
+  description: The likely reason why the VM has not passed its health check.
   returned: success
   type: str
   sample: the guest agent does not answer
 proof: {description: What was observed., returned: success, type: str, sample: the guest agent answers}
-boot_s: {description: Seconds from the start to the proof., returned: success, type: int, sample: 41}
+boot_s: {description: Seconds from the start until the health check passed., returned: success, type: int, sample: 41}
 vmid: {description: ID of the VM. Unknown in check mode., returned: success, type: int, sample: 104}
 name: {description: Its name., returned: success, type: str, sample: billing-db}
 node: {description: Its node., returned: success, type: str, sample: pve1}

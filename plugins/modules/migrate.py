@@ -8,34 +8,34 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: migrate
-short_description: Move a virtual machine or container to a node
+short_description: Migrate a virtual machine or container to another node
 version_added: 1.0.0
 author: pve.mobility contributors (@pve-mobility)
 description:
-  - Makes sure that a guest is on a node. A guest that is already there is left alone, and a move to that node that is
-    already in progress is adopted.
+  - Makes sure that a guest is on a node. A guest that is already there is left alone, and a migration to that node that
+    is already in progress is adopted.
   - The module succeeds only when the migration has succeeded and the guest is on the target, unlocked and in its
-    previous state. This also holds for guests under HA, where Proxmox VE itself only reports that the request is
+    previous state. This also holds for HA-managed guests, where Proxmox VE itself only reports that the request is
     queued.
   - The task prints its progress, one line per step, and the warnings of the checks.
-  - A move that exceeds O(timeout) continues. Run the task again to wait for it.
+  - A migration that exceeds O(timeout) continues. Run the task again to wait for it.
   - If the target goes offline, the migration would hang. It is then cancelled, and the error says where the guest is
     and what was left on the target.
   - To move a disk to another storage on the same node, use M(pve.mobility.move_disk). To keep copies on other nodes,
     use M(pve.mobility.replication_job).
 notes:
   - "Privileges: C(VM.Migrate) and C(VM.Audit) on C(/vms/{vmid}); C(Sys.Audit) on C(/nodes/{node}) to follow other
-    users' tasks; for guests under HA C(Sys.Audit) on C(/). With O(target_storage) also C(VM.Config.Disk) on the guest
+    users' tasks; for HA-managed guests C(Sys.Audit) on C(/). With O(target_storage) also C(VM.Config.Disk) on the guest
     and C(Datastore.AllocateSpace) on the target storages. With O(sync_first) C(VM.Replicate) on the guest. With
     C(Datastore.Audit) on the storages of local disks, an error can also say whether a disk was left behind. For a
     O(proof) inside a VM C(VM.GuestAgent.Unrestricted), and for O(trim) C(VM.GuestAgent.FileSystemMgmt). To eject
-    an ISO, C(VM.Config.CDROM), and C(Sys.Audit) on the VM to see whether it has locked the tray. To move a VM with a
-    restart, C(VM.PowerMgmt), and under HA C(Sys.Console) on C(/)."
+    an ISO, C(VM.Config.CDROM), and C(Sys.Audit) on the VM to see whether it has locked the tray. For the restart
+    migration of a VM, C(VM.PowerMgmt), and if it is HA-managed C(Sys.Console) on C(/)."
   - Only with C(Sys.Modify) on C(/nodes/{node}) can it cancel a migration of the HA manager that hangs.
-  - The checks before a move are those of M(pve.mobility.preflight) with the default thresholds. Checks that need data
-    the user may not read are skipped. The finding C(not-judged) lists the missing privileges.
-  - If the guest is already there, this costs one API request, or two while the HA manager is moving it. A move costs
-    about thirty, or at most seven with O(preflight=skip), plus those for its progress.
+  - The checks before a migration are those of M(pve.mobility.preflight) with the default thresholds. Checks that need
+    data the user may not read are skipped. The finding C(not-judged) lists the missing privileges.
+  - If the guest is already there, this costs one API request, or two while the HA manager is migrating it. A migration
+    costs about thirty, or at most seven with O(preflight=skip), plus those for its progress.
 extends_documentation_fragment:
   - pve.mobility.api
   - pve.mobility.attributes
@@ -56,8 +56,8 @@ options:
     required: true
   target:
     description:
-      - One or more nodes, best first. A guest that is on any of them stays there. Otherwise it moves to the first node
-        that no finding blocks. Nodes with a replica of the guest come first. Those with the warning
+      - One or more nodes, best first. A guest that is on any of them stays there. Otherwise it migrates to the first
+        node that no finding blocks. Nodes with a replica of the guest come first. Those with the warning
         C(placement-preferred) or C(target-pool-health) come later, and those with C(memory), C(space-unsure) or
         C(cpu-vendor) last.
       - Several guests are spread over the nodes as in a drain, by replicas, placement rules and load.
@@ -67,19 +67,20 @@ options:
     required: true
   mode:
     description:
-      - V(auto) moves a running VM live, restarts a running container on the target, and moves a stopped guest as it is.
-      - V(online) only moves a running guest live, V(restart) only with a restart, and V(offline) not at all. A stopped
-        guest always moves as it is.
-      - With V(restart), a VM is shut down, moved and started. That works between processors of two vendors, with
-        snapshots on ZFS, and with mapped devices. If the move fails, the VM is started where it is. If the task is
-        interrupted, run it again. It needs C(VM.PowerMgmt), or C(Sys.Console) on C(/) for a VM under HA.
+      - V(auto) uses live migration for a running VM, restart migration for a running container, and offline migration
+        for a stopped guest.
+      - For a running guest, V(online) only allows live migration, V(restart) only restart migration, and V(offline)
+        none. A stopped guest is always migrated offline.
+      - With V(restart), a VM is shut down, migrated and started. That works between CPUs of different vendors, with
+        snapshots on ZFS, and with mapped devices. If the migration fails, the VM is started where it is. If the task is
+        interrupted, run it again. It needs C(VM.PowerMgmt), or C(Sys.Console) on C(/) for an HA-managed VM.
     type: str
     choices: [auto, online, restart, offline]
     default: auto
   eject:
     description:
-      - Whether a disc that the target lacks is taken out of its drive first. It is put back if the move fails.
-      - A disc stays in if the VM boots from it, or has read from it in the last minute.
+      - Whether to eject an ISO that the target lacks first. It is inserted again if the migration fails.
+      - An ISO is not ejected if the VM boots from it, or has read from it in the last minute.
     type: bool
     default: false
     version_added: 1.4.0
@@ -99,7 +100,7 @@ options:
     type: str
   wait:
     description:
-      - Whether to wait until the move has ended. If not, pass RV(follow) to M(pve.mobility.follow) to wait later.
+      - Whether to wait until the migration has ended. If not, pass RV(follow) to M(pve.mobility.follow) to wait later.
       - With several guests, the task always waits.
     type: bool
     default: true
@@ -109,7 +110,7 @@ options:
     default: 1h
   on_timeout:
     description:
-      - What to do with a move that exceeds O(timeout). V(leave) lets it continue, V(cancel) cancels it and reports
+      - What to do with a migration that exceeds O(timeout). V(leave) lets it continue, V(cancel) cancels it and reports
         where the guest is.
     type: str
     choices: [leave, cancel]
@@ -120,19 +121,19 @@ seealso:
 """
 
 EXAMPLES = r"""
-- name: Move the billing database to pve3
+- name: Migrate the billing database to pve3
   pve.mobility.migrate:
     guest: billing-db
     target: pve3
 
-- name: Preview a move to either of two nodes
+- name: Preview a migration to either of two nodes
   pve.mobility.migrate:
     guest: 104
     target: [pve3, pve4]
   check_mode: true
   diff: true
 
-- name: Move a guest and put its disks on another storage, at 200 MiB/s at most
+- name: Migrate a guest and put its disks on another storage, at 200 MiB/s at most
   pve.mobility.migrate:
     guest: 104
     target: pve3
@@ -140,7 +141,7 @@ EXAMPLES = r"""
       local-lvm: tank
     bwlimit: 200M
 
-- name: Move several guests, two at a time
+- name: Migrate several guests, two at a time
   pve.mobility.migrate:
     guest: [web1, web2, dns]
     target: pve3
@@ -150,7 +151,7 @@ EXAMPLES = r"""
 RETURN = r"""
 guests:
   description:
-    - With several guests, the values below for each, in the order of O(guest). A failed move also has C(msg) and
+    - With several guests, the values below for each, in the order of O(guest). A failed migration also has C(msg) and
       C(failure).
   returned: with several guests
   type: list
@@ -158,7 +159,7 @@ guests:
   sample: [{"name": "web1", "changed": true, "moved": true, "source": "pve1", "target": "pve3"}]
 guest: {description: The guest., returned: success, type: dict, sample: {vmid: 104, type: qemu, name: billing-db}}
 ejected:
-  description: The discs that were taken out, by drive.
+  description: The ejected ISOs, by drive.
   returned: success
   type: dict
   sample: {ide2: "local:iso/virtio-win.iso"}
@@ -169,7 +170,7 @@ source:
   type: str
   sample: pve1
 target:
-  description: The node it was moved to, or would be.
+  description: The node it was migrated to, or would be.
   returned: success
   type: str
   sample: pve3
@@ -187,50 +188,52 @@ status:
   version_added: 1.2.0
 lock: {description: The lock of the guest at the end., returned: success, type: str, sample: null, version_added: 1.2.0}
 seen_at:
-  description: Unix time at which the guest's node was asked for that. V(null) if the task has not waited for a move.
+  description: Unix time at which the guest's node was asked for that. V(null) if the task has not waited for a
+    migration.
   returned: success
   type: int
   sample: 1798345200
   version_added: 1.2.0
 mode:
-  description: How it moved, V(online), V(restart) or V(offline).
+  description: The migration mode, V(online), V(restart) or V(offline).
   returned: success
   type: str
   sample: online
 moved:
-  description: Whether it was moved in this run. False in check mode and if there was nothing to do.
+  description: Whether it was migrated in this run. False in check mode and if there was nothing to do.
   returned: success
   type: bool
   sample: true
 adopted:
-  description: Whether the move was already in progress.
+  description: Whether the migration was already in progress.
   returned: success
   type: bool
   sample: false
 ha:
-  description: Whether the HA manager moved it.
+  description: Whether the HA manager migrated it.
   returned: success
   type: bool
   sample: false
 task:
-  description: UPID of the task that moved it. Unknown until it has started.
+  description: UPID of the task that migrated it. Unknown until it has started.
   returned: success
   type: str
   sample: "UPID:pve1:00000BB1:0003C646:6B03ABA2:qmigrate:104:automation@pve!mobility:"
 duration_s:
-  description: Seconds that the move took.
+  description: Seconds that the migration took.
   returned: success
   type: float
   sample: 552.0
 downtime_ms:
-  description: Milliseconds for which a VM was paused, or a container was down. Unknown for offline moves.
+  description: Downtime in milliseconds, during which a VM was paused or a container was down. Unknown for offline
+    migrations.
   returned: success
   type: int
   sample: 64
 boot_s:
   description:
-    - Seconds from the start of a guest that has restarted until it passed its proof, or its guest agent answered. Its
-      clients were without it for RV(downtime_ms) and this time. Unknown if the boot could not be seen.
+    - Seconds from the start of a guest that has restarted until it passed its health check, or its guest agent
+      answered. Its clients were without it for RV(downtime_ms) and this time. Unknown if the boot could not be seen.
   returned: success
   type: int
   sample: 41
@@ -254,18 +257,18 @@ rate_bytes_s:
   type: int
   sample: 229531766
 lost:
-  description: The protection that the move costs. C(what) is V(backup), V(offsite) or V(running). The first two
-    are not looked at with O(preflight=skip), or for a move that was in progress already.
+  description: The protection that the migration costs. C(what) is V(backup), V(offsite) or V(running). The first two
+    are not looked at with O(preflight=skip), or for a migration that was in progress already.
   returned: success
   type: list
   elements: dict
   sample: [{vmid: 104, what: backup, message: "104 db is backed up by job evening on pve1, but not on pve2"}]
 thin_space:
   description:
-    - What live moves have cost on LVM-thin, where they allocate whole disks. C(filled) and C(trimmed) have VMIDs.
+    - What live migrations have cost on LVM-thin, where they allocate whole disks. C(filled) and C(trimmed) have VMIDs.
     - C(cost_bytes) is what the pools hold more than before, and C(freed_bytes) what O(trim) has freed. They are null
       if that is unknown. C(not_trimmed) has the reasons.
-  returned: when a running VM has moved to LVM-thin
+  returned: when a running VM has migrated to LVM-thin
   type: dict
   sample: {filled: [104], cost_bytes: 0, freed_bytes: 64424509440, trimmed: [104], not_trimmed: []}
   version_added: 1.4.0
@@ -276,14 +279,14 @@ warnings:
   elements: str
   sample: ["The move ended with a problem after the guest had arrived: can't deactivate LV"]
 findings:
-  description: Findings of the checks before the move, as in RV(pve.mobility.preflight#module:findings).
+  description: Findings of the checks before the migration, as in RV(pve.mobility.preflight#module:findings).
   returned: always
   type: list
   elements: dict
   sample: [{"id": "storage-not-on-target", "severity": "block", "message": "storage tank is disabled on pve3"}]
 follow:
   description: Handle for M(pve.mobility.follow).
-  returned: when O(wait=false) and a move runs
+  returned: when O(wait=false) and a migration runs
   type: dict
   sample: {"vmid": 104, "source": "pve1", "target": "pve3"}
 failure:
@@ -356,7 +359,7 @@ def work(call: Call) -> dict[str, Any]:
     if len(guests) > 1 or singles is None:
         move = partial(migrate_all, call.session, request, call.report, guests, policy, call.check)
     elif request.trim and not call.params["wait"]:
-        raise Invalid("trim needs the end of the move, so it does not work with wait: false. Omit one of them.")
+        raise Invalid("trim needs the end of the migration, so it does not work with wait: false. Omit one of them.")
     else:
         wait = call.params["wait"]
         move = partial(migrate, call.session, request, call.report, check=call.check, wait=wait, policy=policy)

@@ -12,22 +12,22 @@ short_description: Turn HA maintenance mode of a node on or off
 version_added: 1.0.0
 author: pve.mobility contributors (@pve-mobility)
 description:
-  - In maintenance mode, the HA manager moves running services off the node and starts no others there.
+  - In maintenance mode, the HA manager migrates running services off the node and starts no others there.
   - Proxmox VE only accepts the request. This module waits until no active service is left on the node.
-  - When the node leaves maintenance mode, the services that it moved away come back, and the module waits for them.
-    Guests that were moved by L(pve.mobility.drain,pve.mobility.drain) stay where they are.
-  - It follows each of these moves. If a move fails three times with the same cause, or two VMs die of their live moves,
-    the task fails with the cause. It then takes its own switch back, because only that ends the attempts of the HA
-    manager, which keep a container off.
-  - Guests that are not under HA and stopped services stay on the node.
+  - When the node leaves maintenance mode, the services that it migrated away come back, and the module waits for them.
+    Guests that were migrated by L(pve.mobility.drain,pve.mobility.drain) stay where they are.
+  - It follows each of these migrations. If a migration fails three times with the same cause, or two VMs crash after
+    their live migrations, the task fails with the cause. It then takes its own switch back, because only that ends the
+    attempts of the HA manager, which keep a container off.
+  - Guests that are not HA-managed and stopped services stay on the node.
   - The API can change maintenance mode if an API host runs pve-manager 9.2.33 or newer. If none does, C(ha-manager) is
     run as root on the host of the task, which must be a node of the cluster. Use C(delegate_to) for that. Ansible does
     not connect to the host otherwise.
 notes:
   - Without O(api_host), it runs C(pvesh) and C(ha-manager) on the host of the task, and needs no packages there.
-  - If no guest is under HA, nothing is changed.
+  - If no guest is HA-managed, nothing is changed.
   - "Privileges: C(Sys.Audit) and C(Sys.Modify) on C(/)."
-  - To follow the moves, it needs C(VM.Audit) on the guests and C(Sys.Audit) on the nodes.
+  - To follow the migrations, it needs C(VM.Audit) on the guests and C(Sys.Audit) on the nodes.
 extends_documentation_fragment:
   - pve.mobility.api
   - pve.mobility.attributes
@@ -77,12 +77,12 @@ state:
   type: str
   sample: active
 managed:
-  description: Whether any guest of the cluster is under HA.
+  description: Whether any guest of the cluster is HA-managed.
   returned: success
   type: bool
   sample: true
 services:
-  description: Services that are still on the node, such as stopped ones, and where they are moving to.
+  description: Services that are still on the node, such as stopped ones, and where they are migrating to.
   returned: success
   type: list
   elements: dict
@@ -96,7 +96,7 @@ to_return:
   elements: str
   sample: ["vm:111"]
 moves:
-  description: The moves that the HA manager has made, as in the result of M(pve.mobility.drain).
+  description: The migrations that the HA manager has made, as in the result of M(pve.mobility.drain).
   returned: success
   type: list
   elements: dict
@@ -126,20 +126,20 @@ failure:
       elements: dict
       sample: [{"sid": "vm:104", "state": "migrate", "target": "pve2"}]
     moves:
-      description: As RV(moves). The row of a move that keeps failing has its cause in C(msg).
-      returned: when a move has failed, or the time was up
+      description: As RV(moves). The row of a migration that keeps failing has its cause in C(msg).
+      returned: when a migration has failed, or the time was up
       type: list
       elements: dict
       sample: [{vmid: 111, name: dns, state: failed, attempts: 3, msg: no route to host}]
     casualties:
       description: As RV(casualties).
-      returned: when a move has failed
+      returned: when a migration has failed
       type: list
       elements: dict
       sample: []
     switched:
       description: Whether the node is in the requested state despite the failure.
-      returned: when a move has failed
+      returned: when a migration has failed
       type: bool
       sample: false
 """

@@ -12,8 +12,8 @@ short_description: Check and install the updates of a node
 version_added: 1.0.0
 author: pve.mobility contributors (@pve-mobility)
 description:
-  - Finds out whether the updates of a node can be installed, installs them, and reports whether it needs a restart.
-    It neither moves guests nor restarts the node. The role C(rolling_upgrade) does all of that.
+  - Finds out whether the updates of a node can be installed, installs them, and reports whether it needs a reboot.
+    It neither migrates guests nor reboots the node. The role C(rolling_upgrade) does all of that.
   - The installation runs in the background on the node and survives a lost connection. A later task with the same
     O(run_id) attaches to it, or repairs and finishes it. Configuration files that you have changed are kept.
 notes:
@@ -31,7 +31,7 @@ options:
       - V(started) starts the installation and returns, so that several nodes can install at once.
       - V(installed) starts the installation or attaches to it, and waits until it has finished. Within a day of
         V(checked), the first attempt does not refresh the package lists again. After the step from 8 to 9, it runs
-        C(pve8to9) again, and fails if the node must not restart yet.
+        C(pve8to9) again, and fails if the node must not reboot yet.
       - V(switched) runs C(pve8to9) and changes the package sources to those of Proxmox VE 9. Use it before your own
         installation tasks.
       - V(inspected) is the old way to write M(pve.mobility.node_packages_info).
@@ -57,7 +57,7 @@ options:
     default: {}
     version_added: 1.1.0
   major:
-    description: Upgrade from Proxmox VE 8.4 to 9. The node then always needs a restart.
+    description: Upgrade from Proxmox VE 8.4 to 9. The node then always needs a reboot.
     type: bool
     default: false
   accept_checks:
@@ -128,7 +128,7 @@ upgrade:
   type: bool
   sample: true
 reboot:
-  description: Whether the upgrade needs a restart.
+  description: Whether the upgrade needs a reboot.
   returned: with RV(version)
   type: bool
   sample: true
@@ -138,7 +138,7 @@ why:
   type: str
   sample: nothing to install, and its newest kernel is running
 boot_s:
-  description: Seconds that the last boot of the node took, or 0 if that is unknown. Plans estimate outages by it.
+  description: Seconds that the last boot of the node took, or 0 if that is unknown. Plans use it to estimate downtime.
   returned: with RV(version)
   type: float
   sample: 148.2
@@ -151,13 +151,13 @@ obstacles:
   sample: [{check: "dkms:nvidia", message: DKMS will not build nvidia for kernel 7.0.2-1-pve without its headers.}]
   version_added: 1.5.0
 restart_for:
-  description: What only a restart puts into effect, also if it was installed earlier or by somebody else.
+  description: What only takes effect after a reboot, also if it was installed earlier or by somebody else.
   returned: with RV(version)
   type: list
   elements: str
   sample: [kernel 7.0.2-1-pve, intel-microcode]
 old_vms:
-  description: The VMs that keep running an older QEMU until they are moved or started again.
+  description: The VMs that keep running an older QEMU until they are migrated or started again.
   returned: with RV(version)
   type: list
   elements: int

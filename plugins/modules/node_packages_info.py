@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: node_packages_info
-short_description: Show the versions of a node, and whether it needs a restart
+short_description: Show the versions of a node, and whether it needs a reboot
 version_added: 1.0.0
 author: pve.mobility contributors (@pve-mobility)
 description:
@@ -30,7 +30,7 @@ seealso:
 """
 
 EXAMPLES = r"""
-- name: Find out whether pve4 needs a restart
+- name: Find out whether pve4 needs a reboot
   pve.mobility.node_packages_info:
     node: pve4
   delegate_to: pve4
@@ -49,7 +49,7 @@ version:
   type: str
   sample: 9.1.4
 reboot:
-  description: Whether the node needs a restart.
+  description: Whether the node needs a reboot.
   returned: success
   type: bool
   sample: true

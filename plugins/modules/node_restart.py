@@ -8,16 +8,16 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: node_restart
-short_description: Restart a node on which no guest is running
+short_description: Reboot a node on which no guest is running
 version_added: 1.0.0
 author: pve.mobility contributors (@pve-mobility)
 description:
-  - Restarts a node through the API. If a guest is running on it, the task fails and nothing happens.
+  - Reboots a node through the API. If a guest is running on it, the task fails and nothing happens.
   - It waits a minute for tasks that the reboot would damage, such as a disk move or a migration to the node, and then
     fails. An open console does not count.
   - Delegate the task to the node. Then its processes are checked as root, which also finds guests that the account may
     not see. Otherwise the task fails if the account can read that it has C(NoAccess) on a guest or pool.
-  - If the account may not restart nodes, C(systemctl reboot) is run there.
+  - If the account may not reboot nodes, C(systemctl reboot) is run there.
   - It does not wait. Use M(pve.mobility.cluster_ready) to wait until the node is back.
 notes:
   - "Privileges: C(VM.Audit) on C(/vms), and C(Sys.PowerMgmt) on the node."
@@ -27,7 +27,7 @@ extends_documentation_fragment:
   - pve.mobility.attributes
 options:
   node:
-    description: The node to restart.
+    description: The node to reboot.
     type: str
     required: true
 attributes:
@@ -48,7 +48,7 @@ EXAMPLES = r"""
     without: [pve4]
   register: before
 
-- name: Restart an empty node
+- name: Reboot a drained node
   pve.mobility.node_restart:
     node: pve4
   delegate_to: pve4

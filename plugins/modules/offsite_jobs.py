@@ -13,9 +13,9 @@ version_added: 1.0.0
 author: pve.mobility contributors (@pve-mobility)
 description:
   - Makes sure that C(pve-zsync) copies the given guests of a node to another host, and removes jobs of guests that have
-    moved away. Copies that are missing or failed are made at once.
-  - A job belongs to its node, so run the module on all nodes after guests have moved. The new job continues
-    incrementally if the snapshots have moved with the disks. A live migration only moves them to a replica.
+    migrated away. Copies that are missing or failed are made at once.
+  - A job belongs to its node, so run the module on all nodes after guests have migrated. The new job continues
+    incrementally if the snapshots were transferred with the disks. A live migration only transfers them to a replica.
   - A guest is refused if the other host has a dataset in the place of its copy that is not a copy of it, because
     C(pve-zsync) could overwrite that. An existing job of the guest is disabled then.
   - If two disks of a guest have the same name, its copies are kept in one dataset for each storage. Existing copies are

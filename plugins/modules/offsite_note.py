@@ -12,8 +12,8 @@ short_description: Note in the cluster which guests a node copies offsite
 version_added: 1.0.0
 author: pve.mobility contributors (@pve-mobility)
 description:
-  - A job of C(pve-zsync) stays on its node when its guest moves, and the API does not show it. With this note, moves,
-    M(pve.mobility.status_info) and the audits report guests whose copies have ended.
+  - A job of C(pve-zsync) stays on its node when its guest migrates, and the API does not show it. With this note,
+    migrations, M(pve.mobility.status_info) and the audits report guests whose copies have ended.
   - The role R(offsite_copies, ansible_collections.pve.mobility.offsite_copies_role) uses it. Use it yourself for jobs
     that you have created in another way.
 notes:

@@ -76,7 +76,7 @@ options:
     type: dict
     default: {}
   boot_timeout:
-    description: Seconds to wait for the proof of each guest, or a duration such as V(10m).
+    description: Seconds to wait for the health check of each guest, or a duration such as V(10m).
     type: str
     default: 5m
   powered_off:
@@ -135,13 +135,13 @@ guests:
     name: {description: Name of the guest., type: str, sample: billing-db}
     state:
       description:
-        - V(restored), then V(booted) with a proof or V(started) without one. V(exists) if it was left alone, V(failed)
-          if it was not restored, or V(planned) in check mode.
+        - V(restored), then V(booted) with a passed health check or V(started) without one. V(exists) if it was left
+          alone, V(failed) if it was not restored, or V(planned) in check mode.
       type: str
       sample: booted
     problem: {description: "Why it was not restored, or did not boot.", type: str, sample: null}
     proof: {description: What was observed after the start., type: str, sample: the guest agent answers}
-    boot_s: {description: Seconds from the start to the proof., type: int, sample: 41}
+    boot_s: {description: Seconds from the start until the health check passed., type: int, sample: 41}
     result: {description: The state in words., type: str, sample: "150 wiki exists on pve1, and is left alone."}
 problems:
   description: The guests that were not restored or did not boot, each with the reason.

@@ -8,11 +8,11 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: preflight
-short_description: Check a move, a drain or a whole cluster before you change anything
+short_description: Check a migration, a drain or a whole cluster before you change anything
 version_added: 1.0.0
 author: pve.mobility contributors (@pve-mobility)
 description:
-  - Reports what would block or disrupt a move, why, and how to fix it. It uses one snapshot of the cluster and changes
+  - Reports what would block or disrupt a migration, why, and how to fix it. It uses one cluster snapshot and changes
     nothing.
   - Most of this is not checked by Proxmox VE before a migration, such as CPUs, versions, memory, bridges and the age of
     replicas.
@@ -32,8 +32,8 @@ extends_documentation_fragment:
 options:
   scope:
     description:
-      - V(move) checks a move of O(guest) to O(target).
-      - V(drain) makes the plan by which M(pve.mobility.drain) empties O(node), and checks it. Guests that cannot leave
+      - V(move) checks a migration of O(guest) to O(target).
+      - V(drain) makes the plan by which M(pve.mobility.drain) drains O(node), and checks it. Guests that cannot leave
         block.
       - V(cluster) checks the whole cluster, whether each guest could leave its node, and where the guests of each node
         would start if it failed.
@@ -47,15 +47,15 @@ options:
     description: With O(scope=move), the target node.
     type: str
   target_storage:
-    description: As in M(pve.mobility.migrate). Not used for guests under HA, because the HA manager ignores it.
+    description: As in M(pve.mobility.migrate). Not used for HA-managed guests, because the HA manager ignores it.
     type: raw
   mode:
-    description: With O(scope=move), how the guest would move. As in M(pve.mobility.migrate).
+    description: With O(scope=move), how the guest would migrate. As in M(pve.mobility.migrate).
     type: str
     choices: [auto, online, restart, offline]
     default: auto
   node:
-    description: With O(scope=drain), the node to empty.
+    description: With O(scope=drain), the node to drain.
     type: str
   targets:
     description: With O(scope=drain), the only nodes that guests may go to. As O(pve.mobility.drain#module:to).
@@ -77,7 +77,7 @@ options:
     choices: [block, warn, never]
     default: block
   rules:
-    description: Your own rules, as JMESPath expressions for the snapshot.
+    description: Your own rules, as JMESPath expressions for the cluster snapshot.
     type: list
     elements: dict
     default: []
@@ -113,7 +113,7 @@ EXAMPLES = r"""
     node: pve1
     report: pve1.html
 
-- name: Check one move
+- name: Check one migration
   pve.mobility.preflight:
     scope: move
     guest: billing-db
@@ -121,7 +121,7 @@ EXAMPLES = r"""
     accept: [replica-stale]
     accept_note: the replica is refreshed at night only
 
-- name: Check the whole cluster from a saved snapshot, with our own rule
+- name: Check a saved cluster snapshot, with our own rule
   pve.mobility.preflight:
     facts: "{{ snapshot }}"
     fail_on: never
@@ -156,13 +156,13 @@ findings:
     guest: {description: "The affected guest, or null.", type: int, sample: 120}
     node: {description: "The affected node, or null.", type: str, sample: pve1}
     storage: {description: "The affected storage, or null.", type: str, sample: tank}
-    message: {description: What is wrong and where., type: str, sample: hostpci0 is a device of pve1}
+    message: {description: What is wrong and where., type: str, sample: hostpci0 uses passthrough on pve1}
     remedy: {description: How to fix it., type: str, sample: stop the guest}
     evidence: {description: The values behind it., type: dict, sample: {key: hostpci0}}
     accepted: {description: Whether it is in O(accept)., type: bool, sample: true}
 repair:
-  description: With O(scope=cluster), few moves that make the placement rules hold again, in their order. Each has
-    C(guest), C(source) and C(target). Empty if the rules hold, or if no move helps.
+  description: With O(scope=cluster), the few migrations that make the placement rules hold again, in order. Each has
+    C(guest), C(source) and C(target). Empty if the rules hold, or if no migration helps.
   returned: always
   type: list
   elements: dict
@@ -181,14 +181,14 @@ plan:
 moves:
   description:
     - Where each guest would go. C(target) is V(null) if it would stay. Empty with O(scope=cluster). A drain may also
-      move guests of other nodes, to make room.
-    - The other values are those of RV(estimate), for this move alone.
+      migrate guests of other nodes, to make room.
+    - The other values are those of RV(estimate), for this migration alone.
   returned: always
   type: list
   elements: dict
   sample: [{guest: 104, name: billing-db, source: pve1, target: pve3, bytes: 8589934592, seconds: 74.7}]
 estimate:
-  description: Estimate for all moves together.
+  description: Estimate for all migrations together.
   returned: always
   type: dict
   contains:
@@ -248,7 +248,7 @@ names:
   type: dict
   sample: {"104": 104 billing-db}
 collected_at:
-  description: Unix time of the snapshot.
+  description: Unix time of the cluster snapshot.
   returned: always
   type: int
   sample: 1795402800

@@ -22,7 +22,7 @@ description:
 notes:
   - It needs a root shell on a surviving node, so use C(delegate_to). That node reaches the others by SSH.
   - "Privileges: C(Sys.Audit), C(VM.Audit), C(Datastore.Audit), C(SDN.Audit), C(Mapping.Audit), C(VM.PowerMgmt) and
-    C(VM.Replicate). C(VM.Migrate) to move guests home. C(VM.GuestAgent.Audit) to prove the boot of VMs, and
+    C(VM.Replicate). C(VM.Migrate) to migrate guests home. C(VM.GuestAgent.Audit) to prove the boot of VMs, and
     C(VM.GuestAgent.Unrestricted) with O(proof)."
 extends_documentation_fragment:
   - pve.mobility.api
@@ -40,7 +40,7 @@ options:
     type: str
     choices:
       recovered: Take the guests from the node, and start them.
-      returned: The node is back. Keep what it wrote last, resume replication, and move the guests home.
+      returned: The node is back. Keep what it wrote last, resume replication, and migrate the guests home.
       retired: The node is lost. Move its replicas to other nodes, and list what still names it.
       abandoned: Remove the record. Guests stay where they are, and held jobs stay disabled.
     default: recovered
@@ -62,7 +62,7 @@ options:
     type: bool
     default: false
   guests:
-    description: Only recover these guests, or only move these home. IDs, ranges, names, or for example V(tags=db).
+    description: Only recover these guests, or only migrate these home. IDs, ranges, names, or for example V(tags=db).
     type: raw
   exclude:
     description: Guests to leave alone, written like O(guests).
@@ -83,7 +83,7 @@ options:
       mixed-times: Start a guest whose replica is older than its disks on shared storage.
       no-room: Start a guest although the memory, or a mapped device, of the target is assigned to others.
       may-not-start: Take a guest although the target lacks something else, such as a bridge.
-      moved-away: Take a guest that may have moved to another cluster. If it was off, it stays off and locked.
+      moved-away: Take a guest that may have migrated to another cluster. If it was off, it stays off and locked.
       placement: Take a guest to a node that a strict placement rule does not allow.
     default: []
   accept_old_copy:
@@ -116,12 +116,12 @@ options:
     type: bool
     default: false
   move_home:
-    description: With O(state=returned), whether the guests move back. Containers restart for that. Guests that
+    description: With O(state=returned), whether the guests migrate back. Containers restart for that. Guests that
       O(placement) keeps at home always do.
     type: bool
     default: true
   timeout:
-    description: Seconds to wait for replication, and for the moves home. V(0) means no limit.
+    description: Seconds to wait for replication, and for the migrations home. V(0) means no limit.
     type: str
     default: "0"
   offsite:
@@ -177,8 +177,8 @@ needs_proof:
   sample: true
 guests:
   description:
-    - C(state) is V(planned), V(booted) (with proof), V(started) (without), V(stopped), V(ha), V(blocked), V(no_copy) or
-      V(failed); with O(state=returned) also V(returning), V(home) or V(away).
+    - C(state) is V(planned), V(booted) (with a health check), V(started) (without), V(stopped), V(ha), V(blocked),
+      V(no_copy) or V(failed); with O(state=returned) also V(returning), V(home) or V(away).
     - C(data) is V(replica) or V(shared). C(missing) are the disks, devices and media that it has to do without.
       C(restore) is the command for its newest backup or offsite copy.
   returned: success, and if only some guests have failed

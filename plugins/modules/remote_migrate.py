@@ -8,18 +8,18 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: remote_migrate
-short_description: Move guests to another cluster, with their HA, replication, pool and backup jobs
+short_description: Migrate guests to another cluster, with their HA, replication, pool and backup jobs
 version_added: 1.0.0
 author: pve.mobility contributors (@pve-mobility)
 description:
-  - Makes sure that guests live in another cluster, or on another standalone node. Running VMs move live, running
-    containers with a restart, and stopped guests offline. Proxmox VE calls the API for this B(experimental).
-  - All guests are checked against both clusters first. If one is blocked, none is moved.
+  - Makes sure that guests live in another cluster, or on another standalone node. Running VMs migrate live, running
+    containers by restart migration, and stopped guests offline. Proxmox VE calls the API for this B(experimental).
+  - All guests are checked against both clusters first. If one is blocked, none is migrated.
   - HA and replication are noted in the record of the source cluster, removed, and set up again on the target, like the
     pool and backup jobs. After a failure they are restored on the source. Replicas start with a full copy either way.
     Permissions are listed, but not copied.
   - The source is kept, stopped and locked, unless O(delete=true).
-  - A second run recognises moved guests by their identity, follows moves in progress, and completes or undoes
+  - A second run recognises migrated guests by their identity, follows migrations in progress, and completes or undoes
     interrupted ones.
 options:
   guests:
@@ -91,35 +91,37 @@ options:
         created if the target has a backup storage with the same ID.
     type: str
   bwlimit:
-    description: Limit of each move in KiB/s, or with a unit, such as V(100M).
+    description: Limit of each migration in KiB/s, or with a unit, such as V(100M).
     type: str
   delete:
     description:
       - Delete the source after the guest has been verified on the target, with its permissions, pool entry and firewall
         file. This also works in a later run. A protected source is kept.
       - A token cannot do this. It needs an inventory host with the name or address of the node, and root there.
-        Otherwise the task warns beforehand and prints the commands. The same applies to the remains of a failed move.
+        Otherwise the task warns beforehand and prints the commands. The same applies to the remains of a failed
+        migration.
     type: bool
     default: false
   parallel:
-    description: How many guests move at the same time.
+    description: How many guests migrate at the same time.
     type: int
     default: 2
   timeout:
-    description: Time limit for all guests, in seconds or such as V(2h); V(0) means none. Started moves continue.
+    description: Time limit for all guests, in seconds or such as V(2h); V(0) means none. Started migrations continue.
     type: str
     default: "0"
   restart_timeout:
-    description: How long a container may take to shut down, in seconds or with a unit.
+    description: How long a container may take to shut down for its restart migration, in seconds or with a unit.
+      Running VMs migrate live here.
     type: str
     default: 3m
   accept:
-    description: IDs of findings that must not prevent the move, such as V(remote-pending).
+    description: IDs of findings that must not prevent the migration, such as V(remote-pending).
     type: list
     elements: str
     default: []
   state:
-    description: V(abandoned) starts no move. It completes or undoes those in the record, and lists what is left.
+    description: V(abandoned) starts no migration. It completes or undoes those in the record, and lists what is left.
     type: str
     choices: [moved, abandoned]
     default: moved
@@ -143,7 +145,7 @@ seealso:
 """
 
 EXAMPLES = r"""
-- name: Move the guests of a pool to the cluster that the inventory calls new
+- name: Migrate the guests of a pool to the cluster that the inventory calls new
   pve.mobility.remote_migrate:
     guests: pool=shop
     target_cluster: new
@@ -151,7 +153,7 @@ EXAMPLES = r"""
     target_bridge: vmbr1
     report: shop.html
 
-- name: Move a container under another ID, and delete its source
+- name: Migrate a container under another ID, and delete its source
   pve.mobility.remote_migrate:
     guests: dns
     target_cluster:
@@ -171,7 +173,7 @@ summary:
   description: The result in one sentence.
   returned: success
   type: str
-  sample: 2 guests moved to new.
+  sample: 2 guests migrated to new.
 source_cluster:
   description: Name of the source cluster, or of the standalone node.
   returned: success
@@ -215,7 +217,7 @@ guests:
       type: int
       sample: 1100
     state:
-      description: V(there) if it had moved before, V(planned) in check mode, V(running) after the time limit.
+      description: V(there) if it had migrated before, V(planned) in check mode, V(running) after the time limit.
       type: str
       choices: [moved, there, planned, blocked, stayed, running, unfinished]
       sample: moved
@@ -285,7 +287,7 @@ guests:
       type: int
       sample: 40
     downtime_ms:
-      description: Pause of a live move.
+      description: Downtime of a live migration.
       type: int
       sample: 64
 report:

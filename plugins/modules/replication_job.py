@@ -14,8 +14,8 @@ author: pve.mobility contributors (@pve-mobility)
 description:
   - Makes sure that the data of a guest is on a set of nodes. The guest itself is on one of them, and each other node
     gets a replication job. Jobs to other nodes are removed.
-  - You can run the same task again after the guest has moved. A migration to a replica reverses the job, so nothing has
-    to change. After a migration to another node, only missing jobs are created and superfluous ones removed.
+  - You can run the same task again after the guest has migrated. A migration to a replica reverses the job, so nothing
+    has to change. After a migration to another node, only missing jobs are created and superfluous ones removed.
   - A job is identified by its guest and target, not by its number.
   - The last usable copy is only removed after a new one is complete. Copies that lack a disk, failed copies and copies
     on offline nodes do not count as usable.
@@ -67,8 +67,8 @@ options:
   target:
     description:
       - The target node of one job. Other jobs of the guest are left alone. Prefer O(replicas), because it still works
-        after the guest has moved.
-      - If the guest has moved there, this means the reversed job.
+        after the guest has migrated.
+      - If the guest has migrated there, this means the reversed job.
     type: str
   schedule:
     description:

@@ -18,9 +18,10 @@ description:
   - Guests that cannot be replicated are listed with the reason and a remedy. The others are still processed.
   - The module does not wait for removals. If the only copy of a guest has to be on another node, the old job stays and
     is listed in RV(waiting). A later run removes it when the new copy is complete.
-  - The HA manager does not know about replicas. For guests under HA, the module therefore proposes rules that keep them
-    on the nodes with their data, and creates these on request. Nodes that a guest cannot be replicated to are left out.
-  - Jobs that fail are listed in RV(broken), with their cause and cure.
+  - The HA manager does not know about replicas. For HA-managed guests, the module therefore proposes rules that keep
+    them on the nodes with their data, and creates these on request. Nodes that a guest cannot be replicated to are left
+    out.
+  - Jobs that fail are listed in RV(broken), with their cause and fix.
   - Jobs of guests that no rule matches are left alone.
 notes:
   - "Privileges: C(VM.Audit) and C(VM.Replicate) on the guests. C(Datastore.Audit) on the storages. C(Sys.Audit) on C(/)
@@ -120,7 +121,7 @@ options:
       per_replica:
         description:
           - Other settings for the jobs to some nodes. Leave out the node that the guests usually run on.
-          - A job keeps its settings when a move reverses it. So any job of the guest may have them.
+          - A job keeps its settings when a migration reverses it. So any job of the guest may have them.
         type: list
         elements: dict
         suboptions:
@@ -132,8 +133,8 @@ options:
           skip_freeze: {description: Instead of that of the rule., type: bool}
   ha:
     description:
-      - V(propose) lists the rules that would keep guests under HA on the nodes with their data, V(create) creates them,
-        V(ignore) does neither.
+      - V(propose) lists the rules that would keep HA-managed guests on the nodes with their data, V(create) creates
+        them, V(ignore) does neither.
       - Existing rules of others are never changed, but listed if they contradict the replicas. Before Proxmox VE 9.0,
         restricted HA groups take the place of rules.
     type: str
@@ -273,7 +274,7 @@ ha:
     fine: {description: Resources that only run on nodes with copies., type: list, elements: str, sample: ["vm:105"]}
     made: {description: Rules that were created or changed., type: list, elements: str, sample: []}
 warnings:
-  description: Guests that are outside their set or being moved.
+  description: Guests that are outside their set or being migrated.
   returned: when there are any
   type: list
   elements: str

@@ -8,20 +8,20 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: upgrade_plan
-short_description: Plan a rolling upgrade with the order of nodes and every move
+short_description: Plan a rolling upgrade with the order of nodes and every migration
 version_added: 1.0.0
 author: pve.mobility contributors (@pve-mobility)
 description:
-  - Plans in which order to empty, upgrade and restart the nodes of a cluster, and where each guest goes meanwhile. It
-    uses one snapshot of the cluster and changes nothing.
-  - Guests only move to the same or a newer release, and as rarely as possible. Guests with replicas move to those, so
-    that only the changes are sent. HA rules are always respected. The HA master and the node whose API is in use come
-    last among nodes of the same release.
-  - Every move passes the checks of M(pve.mobility.preflight) for the state that the cluster will have then. A
+  - Plans in which order to drain, upgrade and reboot the nodes of a cluster, and where each guest goes meanwhile. It
+    uses one cluster snapshot and changes nothing.
+  - Guests only migrate to the same or a newer release, and as rarely as possible. Guests with replicas migrate to
+    those, so that only the changes are sent. HA rules are always respected. The HA master and the node whose API is in
+    use come last among nodes of the same release.
+  - Every migration passes the checks of M(pve.mobility.preflight) for the state that the cluster will have then. A
     simulation of the whole plan makes sure that memory and storage are always sufficient, also while a guest is on both
-    nodes during its move.
-  - Next to the planned number of moves, bytes and times, the result shows the lowest values possible.
-  - The same snapshot always gives the same plan.
+    nodes during its migration.
+  - Next to the planned number of migrations, bytes and times, the result shows the lowest values possible.
+  - The same cluster snapshot always gives the same plan.
 notes:
   - This is an action plugin, which runs on the controller.
   - "Privileges: C(Sys.Audit) on C(/) and C(/nodes), C(VM.Audit) on C(/vms), C(Datastore.Audit) on C(/storage),
@@ -52,9 +52,9 @@ options:
   needs:
     description:
       - What each node needs, with C(upgrade), C(reboot) (both default to V(true)) and C(why). A node that needs neither
-        is left alone. A node that does not need a restart is upgraded in place, and its guests stay.
+        is left alone. A node that does not need a reboot is upgraded in place, and its guests stay.
       - C(restart_for), C(old_vms), C(target_version) and C(qemu) are results of M(pve.mobility.node_packages). The VMs
-        in C(old_vms) of a node that does not restart move after the last node, in a step that has C(renews).
+        in C(old_vms) of a node that does not reboot migrate after the last node, in a step that has C(renews).
     type: dict
     default: {}
   goal:
@@ -80,7 +80,7 @@ options:
     elements: str
   pinned:
     description:
-      - What to do with running guests that cannot move. V(fail) reports them as problems of the plan, V(stop) shuts
+      - What to do with running guests that cannot migrate. V(fail) reports them as problems of the plan, V(stop) shuts
         them down while their node is upgraded, V(skip) leaves out their node.
       - V(auto), since 1.4.0, gives each the way with the least downtime. See
         R(Make your guests movable,ansible_collections.pve.mobility.docsite.movable).
@@ -95,18 +95,18 @@ options:
     elements: str
     version_added: 1.5.0
   relax_ha_rules:
-    description: If an HA rule keeps guests apart and leaves no node for one of them, plan that two of them share a node
+    description: If a negative affinity rule leaves no node for a guest, plan that two of its guests share a node
       while a node is upgraded.
     type: bool
     default: false
     version_added: 1.2.0
   homing:
-    description: Whether guests move back to their original node. V(never), at the V(end), or after V(each) node.
+    description: Whether guests migrate back to their original node. V(never), at the V(end), or after V(each) node.
     type: str
     choices: [never, end, each]
     default: never
   stopped:
-    description: Whether to move stopped guests too.
+    description: Whether to migrate stopped guests too.
     type: bool
     default: false
   parallel_nodes:
@@ -115,11 +115,11 @@ options:
         of finished nodes. The first round is one node.
       - Nodes share a round only if a vote is left to spare, Ceph can do without them, the other nodes can take their
         guests within HA rules and headroom, and a copy of each replicated guest and one API host stay. With O(facts),
-        the only known API host is the node that gave the snapshot.
+        the only known API host is the node that provided the cluster snapshot.
     type: str
     default: "1"
   restart_seconds:
-    description: Estimated seconds to upgrade and restart a node.
+    description: Estimated seconds to upgrade and reboot a node.
     type: float
     default: 600
   install_seconds:
@@ -147,13 +147,13 @@ EXAMPLES = r"""
     dest: upgrade.json
     report: upgrade.html
 
-- name: Leave out nodes with guests that cannot move, and move all guests back at the end
+- name: Leave out nodes with guests that cannot migrate, and migrate all guests back at the end
   pve.mobility.upgrade_plan:
     pinned: skip
     homing: end
     dest: upgrade.json
 
-- name: Plan from a saved snapshot; one node is done, another needs no restart
+- name: Plan from a saved cluster snapshot; one node is done, another needs no reboot
   pve.mobility.upgrade_plan:
     facts: "{{ snapshot }}"
     needs:
@@ -162,7 +162,7 @@ EXAMPLES = r"""
     fail_on: never
   register: upgrade
 
-- name: Compare the plan with the minimum number of moves
+- name: Compare the plan with the minimum number of migrations
   ansible.builtin.debug:
     msg: "{{ upgrade.summary.moves }} moves, at least {{ upgrade.summary.moves_at_least }}"
 """
@@ -185,7 +185,7 @@ problems:
   elements: str
   sample: []
 summary:
-  description: Key figures of the plan. C(blind_bytes) is what the same moves would send without replicas.
+  description: Key figures of the plan. C(blind_bytes) is what the same migrations would send without replicas.
   returned: always
   type: dict
   sample: {nodes: 5, rounds: 5, moves: 212, moves_at_least: 208, bytes: 341449900032, seconds: 6600.0, fits: true}

@@ -13,8 +13,8 @@ version_added: 1.0.0
 author: pve.mobility contributors (@pve-mobility)
 description:
   - Summarizes work on several nodes, such as a rolling upgrade or several results of M(pve.mobility.drain), on the
-    terminal and as a page for the change ticket, as Markdown or as JSON. It lists for each guest its moves, its longest
-    pause and what was sent, and for each node its times, what failed, and what stayed and why.
+    terminal and as a page for the change ticket, as Markdown or as JSON. It lists for each guest its migrations, its
+    longest pause and what was sent, and for each node its times, what failed, and what stayed and why.
   - With O(journal) the work may be spread over several runs.
 notes:
   - It is an action plugin and works on the controller. It sends no request to the cluster.
@@ -36,7 +36,7 @@ options:
     description:
       - Nodes that were worked on. Each has C(name), and may have C(state) (C(done), C(failed) or C(open)), C(why),
         C(before) and C(after) (versions), C(rebooted), C(times) (seconds by what was done), C(drain), the result of
-        M(pve.mobility.drain) for this node, and C(home), moves that brought guests back.
+        M(pve.mobility.drain) for this node, and C(home), the migrations that brought guests back.
       - Instead of C(drain), its parts C(moves), C(left), C(stopped) and C(misses) can be given.
       - C(packages), C(kept_files), C(notes) and C(log) are as M(pve.mobility.node_packages) returns them.
     type: list
@@ -52,8 +52,8 @@ options:
     type: dict
   journal:
     description:
-      - File on the controller that remembers O(nodes) between runs. O(plan) starts a new one. Moves and times of a node
-        add up.
+      - File on the controller that remembers O(nodes) between runs. O(plan) starts a new one. Migrations and times of a
+        node add up.
       - Only one run at a time can use it. The lock ends with the playbook.
       - The report covers the whole journal, and is made only when O(dest) is given, even as an empty list.
     type: path
@@ -81,7 +81,7 @@ answer:
   description: The whole in a sentence.
   returned: when a report is made
   type: str
-  sample: "5 of 5 nodes done in 1 h 52 min: 212 moves, 318 GiB, 5 reboots, longest pause of a running VM 184 ms."
+  sample: "5 of 5 nodes done in 1 h 52 min: 212 migrations, 318 GiB, 5 reboots, longest pause of a running VM 184 ms."
 good:
   description: All nodes are done.
   returned: when a report is made

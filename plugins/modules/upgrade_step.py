@@ -44,7 +44,7 @@ options:
     type: str
     choices: [before, install, restart, after, before_drain, after_drain]
   purpose:
-    description: Which moves V(plan_moves) plans. V(round) follows each round, the others follow the last node.
+    description: Which migrations V(plan_moves) plans. V(round) follows each round, the others follow the last node.
     type: str
     choices: [round, qemu, apart, homing, protection, placement]
   why:
@@ -79,7 +79,7 @@ answer:
   description: What this run came to, in a few sentences.
   returned: by the steps close and abandon, if there was an upgrade
   type: str
-  sample: "5 of 5 nodes done in 1 h 52 min: 212 moves, 318 GiB, 5 reboots."
+  sample: "5 of 5 nodes done in 1 h 52 min: 212 migrations, 318 GiB, 5 reboots."
 load:
   description: Percentage of memory in use, by node.
   returned: by the step close, if there was an upgrade
@@ -133,9 +133,7 @@ SPEC = spec(
 
 def work(_call: Call) -> dict[str, Any]:
     """Ansible starts the module as a program only if no API host is given."""
-    raise Invalid(
-        "A rolling upgrade needs api_host, because the nodes restart. Set PVE_MOBILITY_HOSTS or pve_api_host."
-    )
+    raise Invalid("A rolling upgrade needs api_host, because the nodes reboot. Set PVE_MOBILITY_HOSTS or pve_api_host.")
 
 
 if __name__ == "__main__":

@@ -46,7 +46,7 @@ options:
       play without hosts and reports success, so the playbooks fall back to C(localhost), where this task fails.
     type: raw
   moves_guests:
-    description: The playbook moves guests, and takes each option of the policy, such as C(parallel) or C(max_down),
+    description: The playbook migrates guests, and takes each option of the policy, such as C(parallel) or C(max_down),
       as a variable. Those that are set are returned together, as C(policy).
     type: bool
     default: false
@@ -69,7 +69,7 @@ EXAMPLES = r"""
     moves_guests: true
   register: variables
 
-- name: Empty the node
+- name: Drain the node
   pve.mobility.drain:
     node: "{{ variables.given.node }}"
     to: "{{ variables.given.targets }}"

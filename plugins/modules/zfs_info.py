@@ -15,7 +15,7 @@ description:
   - Reads ZFS data of a node with C(zpool) and C(zfs), and finds out which tool created each snapshot. The API of
     Proxmox VE only knows pools.
   - It also finds traces of sanoid, syncoid, zrepl, znapzend, zfs-auto-snapshot and pve-zsync, which may interfere with
-    replication. pve-zsync jobs fail after their guest has moved to another node.
+    replication. pve-zsync jobs fail after their guest has migrated to another node.
   - On a node without ZFS, RV(available) is V(false).
 notes:
   - Run it as root on the node itself.

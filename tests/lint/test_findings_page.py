@@ -75,3 +75,15 @@ def test_the_page_has_the_reasons_of_the_planner() -> None:
     named = re.findall(r'"([a-z]+(?:-[a-z]+)+)"', (CODE / "planning/placement/explain.py").read_text(encoding="utf-8"))
     page = PAGE.read_text(encoding="utf-8")
     assert [name for name in named if f"``{name}``" not in page] == []
+
+
+def test_the_page_has_the_ids_that_other_modules_import_from_the_checks() -> None:
+    """``ids`` only resolves the constants of the module that reports the finding."""
+    constant = re.compile(rf'^([A-Z][A-Z_]*) = "({ID.pattern})"$', re.MULTILINE)
+    checks = "\n".join(path.read_text(encoding="utf-8") for path in (CODE / "checks").glob("*.py"))
+    planner = "\n".join(path.read_text(encoding="utf-8") for path in (CODE / "planning").rglob("*.py"))
+    reported = set(re.findall(r"\b(?:block|warn|finding|Finding)\(\s*(?:\w+\.)?([A-Z][A-Z_]*)\b", planner))
+    named = {value for name, value in constant.findall(checks) if name in reported}
+    entries = re.findall(r"^``(\S+)``(?:$|, )", PAGE.read_text(encoding="utf-8"), re.MULTILINE)
+    assert "staying-is-shorter" in named
+    assert named - set(entries) == set()

@@ -18,7 +18,7 @@ from .finding import Finding, Kind, Severity
 SNAPSHOT_LIVE = Kind(
     "snapshot-live",
     Severity.BLOCK,
-    "delete the snapshots, replicate the VM to the target, or stop it and move it offline (on ZFS)",
+    "delete the snapshots, replicate the VM to the target, or stop it and migrate it offline (on ZFS)",
 )
 SNAPSHOT_TYPE = Kind(
     "snapshot-type", Severity.BLOCK, "delete the snapshots; they would stay behind if the disk moved to another storage"
@@ -92,7 +92,7 @@ def _remedy_without_zfs(volumes: Sequence[VolumeTransfer | None]) -> str | None:
     if all(storage.type == ZFS for storage in storages):
         return None
     if all(storage.can.files or storage.can.snapshots_travel for storage in storages):
-        return "delete the snapshots, or stop the VM and move it offline"
+        return "delete the snapshots, or stop the VM and migrate it offline"
     return "delete the snapshots"
 
 

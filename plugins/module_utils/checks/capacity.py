@@ -15,7 +15,7 @@ from ..model.moves.move import MoveFacts
 from ..model.state import ClusterState
 from .finding import Finding, Kind, Severity
 
-MEMORY = Kind("memory", Severity.BLOCK, "choose another target, or move other guests away from it first")
+MEMORY = Kind("memory", Severity.BLOCK, "choose another target, or migrate other guests away from it first")
 HEADROOM = Kind(
     "memory-headroom", Severity.WARN, "choose another target, or adjust the threshold memory_headroom to your cluster"
 )
@@ -57,7 +57,7 @@ def check_memory(move: MoveFacts) -> Iterator[Finding]:
     after = replace(move.state.memory_of(target), guests=present + need)
     evidence: dict[str, Any] = {"node": target.name, "needs": need.memory, "has": target.maxmem}
     if after.left < 0:
-        users = "its guests, with those being moved there," if move.arriving else "its guests"
+        users = "its guests, with those being migrated there," if move.arriving else "its guests"
         yield MEMORY.found(
             f"{guest.label} would fill the memory of {target.name} to {after.percent(after.needed)} %: it uses"
             f" {format_size(need.used)}, {users} use {format_size(present.used)}, and the node itself needs"

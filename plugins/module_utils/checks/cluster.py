@@ -55,7 +55,7 @@ def check_ha_options(scope: Scope) -> Iterator[Finding]:
         managed = len(state.ha_resources)
         yield REBALANCE.found(
             f"the HA manager rebalances automatically (scheduler {settings.crs})"
-            + (f", and may move {format_count(managed, 'HA resource')} during the work" if managed else ""),
+            + (f", and may migrate {format_count(managed, 'HA resource')} during the work" if managed else ""),
             scheduler=settings.crs,
             resources=managed,
         )

@@ -18,7 +18,7 @@ from .locks import stale_lock_remedy
 from .scope import Scope
 
 STRANDED = Kind("guest-stranded", Severity.BLOCK)
-PAUSED = Kind("guest-paused", Severity.WARN, "resume it and shut it down, or move it live, which keeps it paused")
+PAUSED = Kind("guest-paused", Severity.WARN, "resume it and shut it down, or migrate it live, which keeps it paused")
 HALTED = Kind("guest-halted", Severity.WARN)
 LIVE_MOVES_KILL = "live-moves-kill"
 MOST_DEATHS = 2
@@ -31,7 +31,7 @@ def check_guest_condition(move: MoveFacts) -> Iterator[Finding]:
         yield stranded_finding(move.guest)
     elif move.guest.condition is Condition.PAUSED and not move.live:
         yield PAUSED.found(
-            f"{move.guest.label} is paused, and an offline move loses its memory", status=move.guest.status
+            f"{move.guest.label} is paused, and an offline migration loses its memory", status=move.guest.status
         )
 
 
@@ -77,7 +77,7 @@ def left_paused_finding(guest: Guest) -> Finding:
     return finding(
         Severity.WARN,
         "guest-left-paused",
-        f"{guest.label} stayed paused after its move to {guest.node}",
+        f"{guest.label} stayed paused after its migration to {guest.node}",
         f"resume it there (qm resume {guest.vmid}){_unlock_advice(guest)}",
         guest=guest.vmid,
         node=guest.node,
@@ -88,7 +88,7 @@ def maybe_left_paused_finding(guest: Guest) -> Finding:
     """Return the warning for a paused VM that a move from a now offline node may have left so."""
     return replace(
         left_paused_finding(guest),
-        message=f"{guest.label} is paused on {guest.node}, perhaps since a move from a node that is now offline",
+        message=f"{guest.label} is paused on {guest.node}, perhaps since a migration from a node that is now offline",
         remedy=f"unless it is meant to be paused, {left_paused_finding(guest).remedy}",
     )
 
@@ -122,7 +122,7 @@ def failed_after_move_finding(guest: Guest) -> Finding:
     return finding(
         Severity.WARN,
         "guest-failed",
-        f"{guest.label} is {state} on {guest.node} since its move",
+        f"{guest.label} is {state} on {guest.node} since its migration",
         remedy,
         guest=guest.vmid,
         node=guest.node,
@@ -138,8 +138,8 @@ def live_moves_kill_finding(dead: Sequence[str]) -> Finding:
     return finding(
         Severity.BLOCK,
         LIVE_MOVES_KILL,
-        f"live moves have killed {format_short_list(dead)}",
-        f"find the cause in the journals of their targets, or go on with accept={LIVE_MOVES_KILL}",
+        f"live migrations have killed {format_short_list(dead)}",
+        f"find the cause in the journals of their targets, or continue with accept={LIVE_MOVES_KILL}",
     )
 
 
@@ -150,7 +150,7 @@ def unsure_guest_finding(guest: Guest, *, off: bool, home: str) -> Finding:
     """
     owed, steps = [], []
     if home:
-        owed.append(f"move back to {home}")
+        owed.append(f"migrate back to {home}")
         steps.append(f"ansible-playbook pve.mobility.migrate -e guest={guest.vmid} -e target={home}")
     if off:
         owed.append("start again")

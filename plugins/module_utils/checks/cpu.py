@@ -13,17 +13,17 @@ from ..model.moves.move import MoveFacts
 from .cpu_models import PASSES_THROUGH, lost_features, required_cpu_flags
 from .finding import Finding, Kind, Severity
 
-VENDOR = Kind("cpu-vendor", Severity.BLOCK, "move it with a restart (mode=restart)")
+VENDOR = Kind("cpu-vendor", Severity.BLOCK, "use a restart migration (mode=restart)")
 FLAGS = Kind(
     "cpu-flags",
     Severity.BLOCK,
     "choose another target, or give the VM a CPU type that every node supports and restart it",
 )
 HOST = Kind(
-    "cpu-host", Severity.BLOCK, "move it with a restart (mode=restart), or give it a CPU type that every node supports"
+    "cpu-host", Severity.BLOCK, "use a restart migration (mode=restart), or give it a CPU type that every node supports"
 )
 CUSTOM = Kind(
-    "cpu-custom", Severity.WARN, "check that the target has the flags of the CPU type, or move the VM offline"
+    "cpu-custom", Severity.WARN, "check that the target has the flags of the CPU type, or migrate the VM offline"
 )
 _ANY_VENDOR = ("x86-64-v", "kvm", "qemu", "custom-")
 """CPU types that can be meant for mixed clusters. Live moves between vendors often work with them."""
@@ -45,7 +45,7 @@ def check_cpu_compatibility(move: MoveFacts) -> Iterator[Finding]:
     if source_cpu.vendor and target.cpu.vendor and source_cpu.vendor != target.cpu.vendor:
         yield VENDOR.found(
             f"{move.guest.label} is running on {_vendor_name(source_cpu)}, but {move.target.name} has"
-            f" {_vendor_name(target.cpu)}, where it may hang or crash after a live move",
+            f" {_vendor_name(target.cpu)}, where it may hang or crash after a live migration",
             severity=Severity.WARN if config.cpu.type.startswith(_ANY_VENDOR) else None,
             node=move.target.name,
             vendors={move.guest.node: source_cpu.vendor, move.target.name: target.cpu.vendor},
@@ -54,7 +54,7 @@ def check_cpu_compatibility(move: MoveFacts) -> Iterator[Finding]:
         yield from _check_host_cpu_type(move, config.cpu, source_cpu, target.cpu)
     elif config.cpu.type.startswith("custom-") and source_cpu.model != target.cpu.model:
         yield CUSTOM.found(
-            f"{move.guest.label} has CPU type {config.cpu.type}, and {move.target.name} has a different processor"
+            f"{move.guest.label} has CPU type {config.cpu.type}, and {move.target.name} has a different CPU"
             f" ({target.cpu.model})",
             node=move.target.name,
             type=config.cpu.type,
@@ -97,7 +97,7 @@ def _check_host_cpu_type(move: MoveFacts, cpu: CpuType, here: Cpu, there: Cpu) -
         )
         remedy = "plan a shutdown for its return, or first give it a CPU type that every node supports and restart it"
     elif here.model != there.model:
-        what = f"{target} has a different processor ({there.model}, not {here.model})"
+        what = f"{target} has a different CPU ({there.model}, not {here.model})"
     else:
         return
     yield HOST.found(

@@ -20,21 +20,23 @@ PASSTHROUGH = Kind("passthrough", Severity.BLOCK)
 FORCED = Kind(
     "passthrough-forced",
     Severity.BLOCK,
-    "remove the device, or map it on both nodes and move the guest while it is stopped",
+    "remove the device, or map it on both nodes and migrate the guest while it is stopped",
 )
 MAPPING = Kind("mapping-missing", Severity.BLOCK)
-VIRTIOFS = Kind("virtiofs-live", Severity.BLOCK, "stop the VM and move it offline")
+VIRTIOFS = Kind("virtiofs-live", Severity.BLOCK, "stop the VM and migrate it offline")
 INVALID = Kind("mapping-invalid", Severity.BLOCK, "plug the device in, or correct the entry in the resource mapping")
 VIRTIOFS_DATA = Kind(
     "virtiofs-data",
     Severity.BLOCK,
     "check that the directory on the target holds the same files, and if so, set accept=virtiofs-data",
 )
-CONFIDENTIAL = Kind("confidential", Severity.BLOCK, "stop the VM and move it offline")
+CONFIDENTIAL = Kind("confidential", Severity.BLOCK, "stop the VM and migrate it offline")
 CLIPBOARD = Kind(
-    "clipboard", Severity.BLOCK, "set the clipboard of its display back to default and restart it, or move it offline"
+    "clipboard",
+    Severity.BLOCK,
+    "set the clipboard of its display back to default and restart it, or migrate it offline",
 )
-ARGUMENTS = Kind("qemu-args", Severity.WARN, "review the arguments, and test the move with a copy of the VM first")
+ARGUMENTS = Kind("qemu-args", Severity.WARN, "review the arguments, and test the migration with a copy of the VM first")
 CONTAINER_DEVICE = Kind(
     "container-device",
     Severity.BLOCK,
@@ -69,7 +71,7 @@ def check_passthrough(move: MoveFacts) -> Iterator[Finding]:
             uses_virtiofs = True
         elif move.managed and not name and (move.live or key not in _CONFIDENTIAL):
             forced = FORCED.found(
-                f"{move.guest.label} uses {key} of {move.guest.node}, and the HA manager would move the guest anyway",
+                f"{move.guest.label} uses {key} of {move.guest.node}, and the HA manager would migrate it anyway",
                 CONFIDENTIAL.remedy if key in _CONFIDENTIAL else None,
                 node=move.guest.node,
                 key=key,
@@ -79,18 +81,18 @@ def check_passthrough(move: MoveFacts) -> Iterator[Finding]:
             # The precondition reports it for running VMs, but the move may follow a shutdown.
             if move.live:
                 yield CONFIDENTIAL.found(
-                    f"{move.guest.label} is running with encrypted memory ({key}), which cannot be moved",
+                    f"{move.guest.label} is running with encrypted memory ({key}), which cannot be migrated",
                     node=move.guest.node,
                     key=key,
                 )
         else:
-            what = f"{key} is mapped to {name}" if name else f"{key} is a device of {move.guest.node}"
-            mapping = ", or map the device (Datacenter > Resource Mappings) and move the guest while it is off"
+            what = f"{key} is mapped to {name}" if name else f"{key} uses passthrough on {move.guest.node}"
+            mapping = ", or map the device (Datacenter > Resource Mappings) and migrate the guest while it is off"
             mappable = mapping if key.startswith(("hostpci", "usb")) else ""
             when = " while it is running" if move.live else ""
             yield PASSTHROUGH.found(
-                f"{what}, so the guest cannot be moved{when}",
-                "stop the guest and move it offline" if name else f"remove {key}{mappable}",
+                f"{what}, so the guest cannot migrate{when}",
+                "stop the guest and migrate it offline" if name else f"remove {key}{mappable}",
                 node=move.guest.node,
                 key=key,
                 mapping=name or None,
@@ -141,7 +143,7 @@ def check_mappings(move: MoveFacts) -> Iterator[Finding]:
         runs_without_files = move.mode is Mode.RESTART and not move.homeward
         yield VIRTIOFS_DATA.found(
             f"{device.key} of {move.guest.label} is directory {device.mapping}, whose files on {move.guest.node} are"
-            f" not moved to {move.target.name}",
+            f" not copied to {move.target.name}",
             None if runs_without_files else "check that the directory on the target holds the same files",
             severity=None if runs_without_files else Severity.WARN,
             node=move.target.name,

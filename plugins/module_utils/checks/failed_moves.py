@@ -27,7 +27,7 @@ def check_recent_failures(move: MoveFacts) -> Iterator[Finding]:
     for failed in {item.symptom: item for item in failures}.values():
         explanation = explain_move(failed.symptom, failed.source, failed.target)
         yield FAILED_BEFORE.found(
-            f"a move of guest {failed.vmid} from {failed.source} to {failed.target} has failed within the last hour:"
+            f"a migration of guest {failed.vmid} from {failed.source} to {failed.target} failed within the last hour:"
             f" {explanation.cause}",
             f"unless that is fixed, {explanation.cure}",
             node=target,

@@ -15,7 +15,7 @@ from .finding import Finding, Kind, Severity
 FORMAT = Kind(
     "format-mismatch",
     Severity.BLOCK,
-    "map the storage to one of the same type, move the VM while it is running, or move the disk to another storage"
+    "map the storage to one of the same type, migrate the VM while it is running, or move the disk to another storage"
     " first",
 )
 SOURCE_TYPE = Kind(
@@ -24,9 +24,11 @@ SOURCE_TYPE = Kind(
 THIN_LOST = Kind(
     "thin-lost",
     Severity.WARN,
-    "map it to thin storage; after a live move, trim inside the guest (discard=on for the disk)",
+    "map it to thin storage; after a live migration, trim inside the guest (discard=on for the disk)",
 )
-_TRIM = "trim inside the guest afterwards (in a cluster: trim=true, with discard=on for the disk), or move it offline"
+_TRIM = (
+    "trim inside the guest afterwards (in a cluster: trim=true, with discard=on for the disk), or migrate it offline"
+)
 MAPPING_IGNORED = Kind(
     "mapping-ignored",
     Severity.WARN,
@@ -59,7 +61,7 @@ def check_volume_formats(move: MoveFacts) -> Iterator[Finding]:
                 to = "any storage while the guest is off"
                 remedy = "move the disk to a storage with files or to shared storage first (move_disk)"
                 if live_move_helps and not volume.snapshots:
-                    remedy = f"move the VM while it is running, or {remedy}"
+                    remedy = f"migrate the VM while it is running, or {remedy}"
             else:
                 to = f"{target.id} ({target.type})"
                 remedy = FORMAT.remedy if live_move_helps else remedy
@@ -98,20 +100,22 @@ def _way_through_third_storage(move: MoveFacts, volume: VolumeTransfer, target: 
 
     here = [storage for storage in state.storages if takes_it(storage, guest.node)]
     if target in here:
-        return f"first move the volume to {target.id} on {guest.node} (`{move_disk(target)}`), then the container"
+        return (
+            f"first move the volume to {target.id} on {guest.node} (`{move_disk(target)}`), then migrate the container"
+        )
     for third in (storage for storage in here if storage.type == target.type and not storage.shared):
-        then = f"then move the container with target_storage={third.id}:{target.id}"
-        return f"go by way of {third.id}: first move the volume there (`{move_disk(third)}`), {then}"
+        then = f"then migrate the container with target_storage={third.id}:{target.id}"
+        return f"go through {third.id}: first move the volume there (`{move_disk(third)}`), {then}"
     for third in (storage for storage in here if storage.shared and takes_it(storage, arrival)):
         then = f"then the container, and then the volume to {target.id} (`{move_disk(target)}`)"
-        return f"go by way of {third.id}: first move the volume there (`{move_disk(third)}`), {then}"
+        return f"go through {third.id}: first move the volume there (`{move_disk(third)}`), {then}"
     for third in (storage for storage in state.storages if takes_it(storage, arrival) and not storage.shared):
         if volume.storage is not None and _can_copy_format(move, volume, volume.storage, third):
             first = f"first migrate the container with target_storage={volume.storage.id}:{third.id}"
-            return f"go by way of {third.id}: {first}, then move the volume to {target.id} (`{move_disk(target)}`)"
+            return f"go through {third.id}: {first}, then move the volume to {target.id} (`{move_disk(target)}`)"
     for third in (storage for storage in here if not storage.shared and _can_send_raw(storage, target)):
         then = f"then migrate the container with target_storage={third.id}:{target.id}"
-        return f"go by way of {third.id}: first move the volume there (`{move_disk(third)}`), {then}"
+        return f"go through {third.id}: first move the volume there (`{move_disk(third)}`), {then}"
     return ""
 
 
@@ -146,9 +150,9 @@ def check_thin_provisioning(move: MoveFacts) -> Iterator[Finding]:
         thick = target.can.thin == "never" or (target.can.thin == "sparse" and not target.sparse and mirrored)
         if volume.disk.kind in SMALL or not (thick or (mirrored and target.can.filled_by_mirror)):
             continue
-        why = "which allocates the full size" if thick else "and a live move writes every block"
+        why = "which allocates the full size" if thick else "and a live migration writes every block"
         yield THIN_LOST.found(
-            f"{volume.disk.key} of {move.guest.label} is thin and moves to {target.id} ({target.type}), {why}",
+            f"{volume.disk.key} of {move.guest.label} is thin and is copied to {target.id} ({target.type}), {why}",
             None if thick else _TRIM,
             node=move.target.name,
             storage=target.id,

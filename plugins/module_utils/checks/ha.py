@@ -30,7 +30,7 @@ RECOVERING = Kind("ha-recovering", Severity.BLOCK, "wait until the guest is star
 NO_QUORUM = Kind("ha-no-quorum", Severity.BLOCK, "bring enough nodes back online for a majority")
 NODE_STATE = Kind("ha-node-state", Severity.BLOCK)
 BUSY = Kind("ha-busy", Severity.WARN, "wait until the HA manager has finished")
-RULE = Kind("ha-rule", Severity.BLOCK, "choose another target, move the other resource first, or change the rule")
+RULE = Kind("ha-rule", Severity.BLOCK, "choose another target, migrate the other resource first, or change the rule")
 NODE_AFFINITY = Kind("ha-node-affinity", Severity.BLOCK)
 PREFERRED = Kind("ha-preferred-node", Severity.WARN)
 PARTNERS = Kind("ha-partners", Severity.INFO, "nothing to do, but check that the target has room for all of them")
@@ -61,7 +61,7 @@ def check_ha_manager_state(move: MoveFacts) -> Iterator[Finding]:
             return
     if state == "freeze" and not move.ha.disarm_mode:
         yield DISARMED.found(
-            f"the HA manager does not move {guest.sid}, which is frozen, as it is while pve-ha-lrm of {guest.node}"
+            f"the HA manager does not migrate {guest.sid}, which is frozen, as it is while pve-ha-lrm of {guest.node}"
             " restarts or is stopped",
             f"wait a minute, or start pve-ha-lrm on {guest.node}",
             state=state,
@@ -69,13 +69,13 @@ def check_ha_manager_state(move: MoveFacts) -> Iterator[Finding]:
         )
     elif move.ha.disarm_mode:
         yield DISARMED.found(
-            f"the HA stack is disarmed and does not move guests ({guest.sid} is in state {state or 'unknown'})",
+            f"the HA stack is disarmed and does not migrate guests ({guest.sid} is in state {state or 'unknown'})",
             state=state,
             mode=move.ha.disarm_mode,
         )
     elif state == "error":
         yield ERROR.found(
-            f"{guest.sid} is in state error, so the HA manager will not move it",
+            f"{guest.sid} is in state error, so the HA manager will not migrate it",
             f"{ERROR.remedy} (ha-manager set {guest.sid} --state disabled)",
             state=state,
         )
@@ -98,7 +98,7 @@ def check_ha_manager_state(move: MoveFacts) -> Iterator[Finding]:
     if move.target.name in silent:
         yield silent_lrm_finding(move.target.name, f"nothing would start {guest.sid} there")
     elif guest.node in silent and state != "freeze":
-        yield silent_lrm_finding(guest.node, f"nothing would move {guest.sid} away")
+        yield silent_lrm_finding(guest.node, f"nothing would migrate {guest.sid} away")
 
 
 def check_resource_managers(scope: Scope) -> Iterator[Finding]:
@@ -156,7 +156,7 @@ def check_ha_retries(move: MoveFacts, judge: Callable[[MoveFacts], Iterable[Find
         return
     source = move.state.node(guest.node)
     if source is not None and source.maintenance:
-        remedy = f"turn off the maintenance mode of {source.name}, move the guest, and turn it on again"
+        remedy = f"turn off the maintenance mode of {source.name}, migrate the guest, and turn it on again"
     elif guest.node in nodes_barred_by_affinity(move.state, guest):
         remedy = f"fix that, or take {ha_target.name} out of the HA rule or group of {guest.sid}"
     else:
@@ -164,7 +164,7 @@ def check_ha_retries(move: MoveFacts, judge: Callable[[MoveFacts], Iterable[Find
     for found in judge(replace(move, target=ha_target, with_local_disks=True, storage_map={})):
         if found.severity is Severity.BLOCK and found.id not in _IRRELEVANT_TO_RETRIES:
             yield BUSY.found(
-                f"the HA manager keeps trying to move {guest.sid} to {ha_target.name}, and drops other requests:"
+                f"the HA manager keeps trying to migrate {guest.sid} to {ha_target.name}, and drops other requests:"
                 f" {found.message}",
                 remedy,
                 severity=Severity.BLOCK,
@@ -191,7 +191,7 @@ def _check_pending_request(move: MoveFacts) -> Iterator[Finding]:
     request = " ".join(service.command)
     doing = f"is in state {service.state}" if service.state in MOVING else f"has a pending request ({request})"
     yield BUSY.found(
-        f"{move.guest.sid} {doing}, so a move to {move.target.name} has to wait",
+        f"{move.guest.sid} {doing}, so a migration to {move.target.name} has to wait",
         state=service.state,
         command=list(service.command),
     )
@@ -235,7 +235,7 @@ def check_ha_rules(move: MoveFacts) -> Iterator[Finding]:
     if move.precondition.dependents:
         partners = ", ".join(move.precondition.dependents)
         yield PARTNERS.found(
-            f"{partners} will be moved together with the guest (positive resource affinity)",
+            f"{partners} will be migrated together with the guest (positive resource affinity)",
             node=move.target.name,
             sids=list(move.precondition.dependents),
         )

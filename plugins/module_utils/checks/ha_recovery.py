@@ -22,7 +22,7 @@ NO_REPLICA = Kind(
     " other nodes",
 )
 LOCAL_DISK = Kind(
-    "ha-local-disk", Severity.WARN, "move the volumes to shared storage, replicate the guest, or take it out of HA"
+    "ha-local-disk", Severity.WARN, "move the volumes to shared storage, replicate the guest, or remove it from HA"
 )
 STORAGE_MISSING = Kind(
     "ha-storage-missing", Severity.WARN, "add the node to the storage, or exclude the node with a node affinity rule"
@@ -67,7 +67,7 @@ def _check_local_disks(scope: Scope, guest: Guest, config: GuestConfig, others: 
         yield LOCAL_DISK.found(
             f"{guest.label} is managed by HA, but {', '.join(keys)} {singular_or_plural(keys)} on local storage of"
             f" {guest.node} without a replica",
-            None if on_zfs else "move the volumes to shared storage, or take the guest out of HA",
+            None if on_zfs else "move the volumes to shared storage, or remove the guest from HA",
             guest=guest.vmid,
             node=guest.node,
             keys=keys,

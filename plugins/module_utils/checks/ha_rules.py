@@ -98,7 +98,7 @@ def check_rule_sizes(change: RuleChange) -> Iterator[Finding]:
     """Report a resource affinity rule with fewer than two guests, or more to keep apart than nodes."""
     for rule in change.affinities:
         if len(rule.sids) < 2:
-            yield from change.conflict([rule], f"{rule.id} has fewer than two guests", "add a guest that is under HA")
+            yield from change.conflict([rule], f"{rule.id} has fewer than two guests", "add an HA-managed guest")
     for rule in change.apart:
         if len(rule.sids) > change.node_count:
             message = f"HA cannot keep {len(rule.sids)} guests apart on {format_count(change.node_count, 'node')}"
@@ -112,7 +112,7 @@ def check_together_and_apart(change: RuleChange) -> Iterator[Finding]:
             both = sorted(sids.intersection(rule.sids))
             if len(both) > 1:
                 message = (
-                    f"{format_short_list(both)} are kept apart by {rule.id}, and together by"
+                    f"{format_short_list(both)} are separated by negative affinity rule {rule.id}, and kept together by"
                     f" {_format_rule_ids(together)}"
                 )
                 yield from change.conflict([rule, *together], message, "change one of these rules")

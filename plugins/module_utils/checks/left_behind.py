@@ -125,6 +125,6 @@ def _check_kept_sources(state: ClusterState) -> Iterator[Finding]:
         if guest.maybe_moved_away and guest.vmid not in busy:
             yield _left_behind_finding(
                 LeftBehind(SOURCE, guest.vmid, guest.node),
-                f"{guest.label} on {guest.node} is off and locked, like the kept source of a move to another cluster",
+                f"{guest.label} on {guest.node} is off and locked, like the source kept after a remote migration",
                 "if the guest runs there, never unlock this copy, and delete it with remote_migrate and delete=true",
             )

@@ -21,7 +21,7 @@ _MEANINGS = {
     "create": "it is being created",
     "destroyed": "it was being destroyed",
     "disk": "one of its disks is being moved or resized",
-    "migrate": "it is being moved",
+    "migrate": "it is being migrated",
     "mounted": "its file systems are mounted on the node",
     "rollback": "it is being rolled back to a snapshot",
     "snapshot": "a snapshot of it is being created",
@@ -41,7 +41,7 @@ def check_guest_lock(move: MoveFacts) -> Iterator[Finding]:
     if lock:
         meaning = _MEANINGS.get(lock)
         if replace(guest, lock=lock).maybe_moved_away:
-            meaning = "it is being moved, or has moved to another cluster"
+            meaning = "it is being migrated, or has migrated to another cluster"
         explanation = f": {meaning}" if meaning else ""
         yield LOCKED.found(
             f"{guest.label} on {guest.node} is locked ({lock}{explanation})",
@@ -59,7 +59,7 @@ def lock_remedy(guest: Guest, lock: str, holder: RunningTask | None = None) -> s
     if holder is not None:
         return f"{describe_task(holder, guest)}, so wait until that has finished (task {holder.upid})"
     if lock == "suspended":
-        return "resume it, or shut it down cleanly, before the move"
+        return "resume it, or shut it down cleanly, before the migration"
     if lock == "mounted":
         return f"pct unmount {guest.vmid} on {guest.node}"
     return f"wait until the task that holds the lock has finished, or {stale_lock_remedy(guest, lock)}"

@@ -18,7 +18,7 @@ CLOUDINIT_NAME = Kind(
     "cloudinit-name",
     Severity.BLOCK,
     "remove the volume on the target if nothing uses it, or remove the cloud-init drive and add it again after the"
-    " move",
+    " migration",
 )
 
 

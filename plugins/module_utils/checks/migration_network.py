@@ -60,7 +60,7 @@ INSECURE = Kind(
 SLOW = Kind(
     "network-secure-slow",
     Severity.INFO,
-    "move several guests at the same time, or set the type to insecure if nobody else can listen to the network",
+    "migrate several guests at the same time, or set the type to insecure if nobody else can listen to the network",
 )
 
 FAST = 20_000

@@ -232,7 +232,7 @@ def _check_mtu(move: MoveFacts, nic: Nic, bridge: Interface) -> Iterator[Finding
     source_mtu = _cached_bridge_mtu(move, move.guest.node, source_bridge) if source_bridge is not None else target_mtu
     if target_mtu < source_mtu and (nic.mtu is None or nic.mtu == 1 or nic.mtu > target_mtu):
         inherits = move.live and nic.model == "virtio"
-        refused = "; Proxmox VE 9 refuses the move if the VM was started with the larger one" if inherits else ""
+        refused = "; Proxmox VE 9 refuses the migration if the VM was started with the larger one" if inherits else ""
         yield BRIDGE_MTU.found(
             f"{bridge.name}, used by {nic.key} of {move.guest.label}, has MTU {target_mtu} on {target}, but"
             f" {source_mtu} on {move.guest.node}{refused}",

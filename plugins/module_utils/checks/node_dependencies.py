@@ -102,7 +102,7 @@ def check_node_settings(move: MoveFacts) -> Iterator[Finding]:
         if key == "lxc.mount.entry" and (folders := _folders_left_behind(move, value)):
             yield SETTING.found(
                 f"{move.guest.label} mounts {format_short_list(folders)} of {move.guest.node} ({key}), whose files are"
-                f" not moved to {target}",
+                f" not copied to {target}",
                 f"if all nodes have the same files there, use a mount point with shared=1, or set accept={SETTING.id}",
                 severity=Severity.BLOCK,
                 node=target,

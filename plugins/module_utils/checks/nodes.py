@@ -50,7 +50,7 @@ def check_target_node(move: MoveFacts) -> Iterator[Finding]:
         )
     elif node.status == "unknown":
         found = OFFLINE.found(f"{node.name} is unknown", UNREPORTED, node=node.name, status=node.status)
-        yield found.unsure("the move may work, but nothing could be checked there")
+        yield found.unsure("the migration may work, but nothing could be checked there")
     elif not node.online:
         yield OFFLINE.found(f"{node.name} is {node.status}", node=node.name, status=node.status)
     elif node.maintenance:
@@ -86,7 +86,7 @@ def check_source_node(move: MoveFacts) -> Iterator[Finding]:
             f"{move.guest.label} is on {node.name}, which is {node.status}", remedy, node=node.name, status=node.status
         )
         if node.status == "unknown":
-            found = found.unsure("the move may work, but the guest could not be checked")
+            found = found.unsure("the migration may work, but the guest could not be checked")
         yield found
 
 

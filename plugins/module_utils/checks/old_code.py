@@ -15,8 +15,10 @@ from ..model.software.version import is_older_version
 from .finding import Finding, Kind, Severity
 from .scope import Scope
 
-OLD_QEMU = Kind("old-qemu", Severity.WARN, "run pve.mobility.rolling_upgrade, which moves VMs, or start them again")
-RESTART = Kind("restart-pending", Severity.WARN, "run pve.mobility.rolling_upgrade, which restarts the node")
+OLD_QEMU = Kind(
+    "old-qemu", Severity.WARN, "run pve.mobility.rolling_upgrade, which migrates VMs, or stop and start them"
+)
+RESTART = Kind("restart-pending", Severity.WARN, "run pve.mobility.rolling_upgrade, which reboots the node")
 
 
 def check_updates_in_effect(scope: Scope) -> Iterator[Finding]:
@@ -42,7 +44,7 @@ def check_updates_in_effect(scope: Scope) -> Iterator[Finding]:
         reasons = list(from_shell.restart_for) if from_shell else _newer_kernels(facts)
         if reasons:
             doubt = "" if from_shell else f", unless {facts.kernel} is pinned"
-            text = f"{facts.name} waits for a restart for {format_short_list(reasons)}{doubt}"
+            text = f"{facts.name} needs a reboot for {format_short_list(reasons)}{doubt}"
             yield RESTART.found(text, node=facts.name, reasons=reasons)
 
 

@@ -33,7 +33,7 @@ def check_ha_partners(
         for finding in judge(_partner_move(move, partner)):
             if finding.severity is Severity.BLOCK and finding.id not in known:
                 yield PARTNER_STUCK.found(
-                    f"{partner.label} has to move along with {move.guest.label} to {target.name}, and cannot:"
+                    f"{partner.label} has to migrate together with {move.guest.label} to {target.name}, and cannot:"
                     f" {finding.message}",
                     # For a partner, this is the finding that blocks.
                     re.sub(f"(?<=accept[ =]){finding.id}", PARTNER_STUCK.id, finding.remedy),

@@ -13,7 +13,7 @@ from .finding import Finding, Kind, Severity, block
 PINNED = Kind("pinned", Severity.WARN)
 NO_TARGET = Kind("no-target", Severity.BLOCK, "bring another node back, or end its maintenance")
 UNPROVEN = Kind(
-    "plan-unproven", Severity.BLOCK, "do not accept the finding that blocks the guest, or move the guest by hand"
+    "plan-unproven", Severity.BLOCK, "do not accept the finding that blocks the guest, or migrate the guest by hand"
 )
 
 STAYING_IS_SHORTER = "staying-is-shorter"
@@ -28,7 +28,7 @@ def chosen_to_stay(guest: Guest, *, with_partners: bool) -> Finding:
     :param with_partners: whether an HA rule keeps it together with guests that are not selected.
     """
     if not with_partners:
-        return block(STAY, "stay selects it", "take it out of stay")
+        return block(STAY, "stay selects it", "remove it from stay")
     return block(STAY, f"stay selects {guest.label}, and an HA rule keeps them together", "add it to stay")
 
 

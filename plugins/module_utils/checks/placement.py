@@ -19,9 +19,11 @@ from ..model.verdicts.ha_placement import as_ha_rules, normalize_ha_rule
 from .finding import Finding, Kind, Severity, finding
 from .scope import Scope
 
-STRICT = Kind("placement-strict", Severity.BLOCK, "choose another node, move the other guests too, or change the rule")
+STRICT = Kind(
+    "placement-strict", Severity.BLOCK, "choose another node, migrate the other guests too, or change the rule"
+)
 YIELDS = Kind("placement-preferred", Severity.WARN, "a return, or the end of an upgrade, makes it hold again")
-BROKEN = Kind("placement-broken", Severity.WARN, "make the moves that preflight lists in its result under repair")
+BROKEN = Kind("placement-broken", Severity.WARN, "run the migrations that preflight lists in its result under repair")
 GONE = Kind("placement-guest-gone", Severity.WARN, "correct the rule; the playbook export does that with update=true")
 UNKNOWN_TO_HA = Kind("placement-unknown-to-ha", Severity.WARN)
 

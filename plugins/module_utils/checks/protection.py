@@ -20,7 +20,7 @@ BACKUP_LOST = Kind(
     Severity.WARN,
     "let the job run on all nodes (Datacenter, Backup), or bring the guest back afterwards",
 )
-OFFSITE_LOST = Kind("offsite-lost", Severity.WARN, "run offsite_copies after the move")
+OFFSITE_LOST = Kind("offsite-lost", Severity.WARN, "run offsite_copies after the migration")
 _COPY_AGAIN = "run offsite_copies, which says how to copy the disk again"
 _KINDS = {BACKUP: BACKUP_LOST, OFFSITE: OFFSITE_LOST}
 
@@ -55,7 +55,7 @@ def check_offsite_for_disk_moves(moves: Sequence[DiskMove]) -> Iterator[Finding]
         yield OFFSITE_LOST.found(
             f"job {join_with_and(copied[0].offsite_jobs)} cannot continue the offsite copies of {copied[0].guest.label}"
             f" when {keys} is on {copied[0].target.id}",
-            f"{_COPY_AGAIN}, after the move",
+            f"{_COPY_AGAIN}, after the migration",
             node=copied[0].guest.node,
         )
 

@@ -31,7 +31,7 @@ MIXED = Kind(
 ONE_WAY = Kind(
     "no-way-back",
     Severity.WARN,
-    "upgrade the older nodes; until then, move only guests to newer nodes that can stay there",
+    "upgrade the older nodes; until then, migrate guests to newer nodes only if they can stay there",
 )
 PACKAGES = Kind("mixed-packages", Severity.INFO, "install the same updates on every node")
 
@@ -81,7 +81,7 @@ def _machine_remedy(move: MoveFacts, newest: Machine) -> str:
         return f"{upgrade}, or set an older machine version for {move.guest.vmid}"
     if configured is not None and configured > newest:
         return f"{upgrade}, or set the machine version {newest} for {move.guest.vmid} and restart it"
-    return f"{upgrade}, or stop the VM and move it offline"
+    return f"{upgrade}, or stop the VM and migrate it offline"
 
 
 def _machine_version(move: MoveFacts) -> Machine | None:
@@ -123,7 +123,7 @@ def check_target_not_older(move: MoveFacts) -> Iterator[Finding]:
     else:
         what = "; ".join(f"{name} {there}, {source.name} {here}" for name, (here, there) in older_packages.items())
     yield BACKWARDS.found(
-        f"{move.guest.label} would move to an older version: {target.name} has {what}",
+        f"{move.guest.label} would migrate to an older version: {target.name} has {what}",
         f"upgrade {target.name} first",
         severity=None if move.live else Severity.INFO,
         node=target.name,
@@ -158,7 +158,7 @@ def _old_target_finding(move: MoveFacts, devices: list[str], source: NodeFacts, 
         f"{move.guest.label} has VirtIO devices ({', '.join(devices)}), and {_SERVER} {there} on {target.name} is"
         " too old to keep their MTU",
         f"upgrade {target.name} to {_SERVER} {HANDS_OVER_MTU.needed_by(there)} or newer ({_UPDATE}), or stop the VM"
-        " and move it offline",
+        " and migrate it offline",
         node=target.name,
         versions={source.name: source.packages[_SERVER], target.name: there},
     )

@@ -25,7 +25,9 @@ TWIN = Kind("remote-twin", Severity.BLOCK)
 SNAPSHOTS = Kind("remote-snapshots", Severity.BLOCK, "delete the snapshots")
 VOLUME = Kind("remote-volume", Severity.BLOCK)
 SETTING = Kind("remote-setting", Severity.BLOCK, "correct this, because the target refuses it after the copy")
-DEVICE = Kind("remote-mapped-device", Severity.BLOCK, "remove the device for the move, and add it again on the target")
+DEVICE = Kind(
+    "remote-mapped-device", Severity.BLOCK, "remove the device for the migration, and add it again on the target"
+)
 CPU_MODEL = Kind("remote-cpu-model", Severity.BLOCK, "define the same model in both clusters")
 HA_BUSY = Kind("remote-ha-busy", Severity.BLOCK, "wait until the HA state is started or stopped, or fix its error")
 REPLICA_OFFLINE = Kind("remote-replica-offline", Severity.BLOCK)
@@ -80,7 +82,7 @@ def _check_copies_and_vmid(departure: Departure, target: ClusterFacts) -> Iterat
     guest, other = departure.guest, target.state.guest(departure.target_vmid)
     for twin in departure.twins:
         kept = twin.guest.lock == "migrate" and not twin.guest.running
-        locked = ", locked by an earlier move" if kept else ""
+        locked = ", locked by an earlier migration" if kept else ""
         yield TWIN.found(
             f"cluster {target.name} already has a copy of {guest.label}: {twin.guest.label} on {twin.guest.node}"
             f" ({twin.guest.status}{locked})",
@@ -102,12 +104,12 @@ def _check_volumes(departure: Departure, source: ClusterFacts) -> Iterator[Findi
     guest, state, volumes = departure.guest, source.state, departure.copy.volumes
     if departure.snapshots:
         yield SNAPSHOTS.found(
-            f"{guest.label} has snapshots, which cannot be moved: {format_short_list(departure.snapshots)}"
+            f"{guest.label} has snapshots, which cannot be migrated: {format_short_list(departure.snapshots)}"
         )
     for disk in departure.copy.config.disks:
         if disk.kind is DiskKind.CDROM and not disk.empty:
             yield media.LOCAL_MEDIA.found(
-                f"{disk.key} of {guest.label} holds {disk.volid}, and media cannot be moved to another cluster",
+                f"{disk.key} of {guest.label} holds {disk.volid}, and media cannot be migrated to another cluster",
                 f"eject it ({disk.key}: none)",
             )
     for key, value in departure.pending.items():
@@ -129,7 +131,7 @@ def _check_volumes(departure: Departure, source: ClusterFacts) -> Iterator[Findi
         elif guest.type == "lxc" and "rootdir" not in accepted_disk_content(place.content):
             yield storage.CONTENT.found(f"{what} is on a storage without rootdir", "add that content type")
         elif not _may_own(departure, disk, place):
-            yield VOLUME.found(f"{what} does not belong to this guest", "detach it for the move")
+            yield VOLUME.found(f"{what} does not belong to this guest", "detach it for the migration")
         elif disk.base is not None:
             yield blocking.LINKED_CLONE.found(f"{what} is a linked clone")
         elif guest.template and any(volid.startswith(f"{disk.volid}/") for volid in departure.stored):
@@ -250,7 +252,9 @@ def _check_target_version(
         f"upgrade {node} first",
         severity=Severity.BLOCK if is_certain or guest.running else Severity.WARN,
     )
-    yield found if is_certain else found.unsure("such a move often works, but the guest may fail on the older node")
+    yield (
+        found if is_certain else found.unsure("such a migration often works, but the guest may fail on the older node")
+    )
 
 
 def _check_target_storages(
@@ -284,7 +288,7 @@ def _check_target_storages(
                     yield formats.FORMAT.found(
                         f"{disk.key} of {guest.label} is copied offline, and it is unknown whether the storage plugin"
                         f" {format_short_list(sorted(plugins))} can do that",
-                        "if the move fails, the guest stays where it is; a running VM needs no such copy for its disks",
+                        "if the migration fails, the guest stays where it is; a running VM's disks need no such copy",
                         severity=Severity.WARN,
                     )
                 elif not _can_stream_disk(disk, origin, usable[new]):
@@ -298,7 +302,7 @@ def _check_target_storages(
 def _format_remedy(disk: Disk, source: Storage, mirrors: bool) -> str | None:
     """Return the remedy for a disk that cannot be copied offline; None for the usual one."""
     if disk.format == "qcow2" and not source.can.files:
-        return "move the VM while it is running, or move the disk to a storage with files first"
+        return "migrate the VM while it is running, or move the disk to a storage with files first"
     return None if mirrors else "map the storage to one of the same type, or move the disk first"
 
 

@@ -15,7 +15,9 @@ from ..model.software.release import GUEST_IDENTITY, parse_version
 from ..model.storage.disk import DiskKind
 from .finding import Finding, Kind, Severity
 
-ROOT_ONLY = Kind("remote-root-only", Severity.BLOCK, "remove this for the move, and set it again on the target as root")
+ROOT_ONLY = Kind(
+    "remote-root-only", Severity.BLOCK, "remove this for the migration, and set it again on the target as root"
+)
 PRIVILEGE = Kind("remote-privilege", Severity.BLOCK)
 
 Grant = tuple[str, str]

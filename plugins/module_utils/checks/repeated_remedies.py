@@ -29,4 +29,4 @@ def without_repeated_remedies(findings: Iterable[Finding]) -> Iterator[Finding]:
             yield item
             continue
         where = f" on {earlier.node}" if earlier.node and earlier.node != item.node else ""
-        yield replace(item, remedy=f"the remedy for {earlier.id} of this guest{where} cures this too")
+        yield replace(item, remedy=f"the remedy for {earlier.id} of this guest{where} fixes this too")

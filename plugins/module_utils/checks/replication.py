@@ -24,7 +24,7 @@ from ..model.verdicts.replica import Evidence, Replica, judge_replica
 from .finding import Finding, Kind, Severity
 
 MISSING = Kind("replica-missing", Severity.BLOCK)
-FULL_COPY = Kind("replica-full-copy", Severity.WARN, "move it to a replica")
+FULL_COPY = Kind("replica-full-copy", Severity.WARN, "migrate it to a replica")
 REMOVAL = Kind("replica-removal", Severity.BLOCK, "wait until the job has been removed")
 CANNOT = Kind("replica-impossible", Severity.BLOCK)
 FAILING = Kind("replica-failing", Severity.WARN)
@@ -75,7 +75,7 @@ def _check_unreplicable_disks(move: MoveFacts, job: ReplicationJob) -> Iterator[
     for disk, where in unreplicable_disks(move.state, move.guest.vmid):
         yield CANNOT.found(
             f"{disk.key} of {move.guest.label} is on {where} and cannot be replicated, so job {job.id} fails, and with"
-            f" it the move to {move.target.name}",
+            f" it the migration to {move.target.name}",
             f"{unreplicable_disk_remedy(move.state, move.guest.vmid, disk)}, or remove the job",
             node=move.target.name,
             storage=disk.storage,
@@ -150,17 +150,17 @@ def _no_replica_finding(move: MoveFacts) -> Finding:
     if not move.live:
         return FULL_COPY.found(
             f"{move.target.name} has no replica of {move.guest.label}, so all of its disks are copied",
-            f"move it to {replicas}, which only transfers the changes" if known else None,
+            f"migrate it to {replicas}, which only transfers the changes" if known else None,
             **facts,
             replicas=known,
         )
     to = f"to {replicas}" if known else "by a job that is being removed"
     # Proxmox VE also refuses this for HA guests, but the HA manager forces moves that it starts itself.
-    forced = ", and the HA manager would move it anyway and break its jobs" if move.along else ""
-    ways = [f"move it to {replicas}"] if known else []
+    forced = ", and the HA manager would migrate it anyway and break its jobs" if move.along else ""
+    ways = [f"migrate it to {replicas}"] if known else []
     ways.append(f"add a replication job to {move.target.name} first")
     if not move.managed:
-        ways.append("move it offline")
+        ways.append("migrate it offline")
     *others, last = ways
     remedy = f"{', '.join(others)}, or {last}" if others else last
     return MISSING.found(

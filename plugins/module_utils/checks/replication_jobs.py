@@ -57,7 +57,7 @@ UNUSED = Kind(
 )
 SKIPPED = Kind("replica-skipped", Severity.WARN, "put it on shared storage, or set replicate=0 if it needs no copy")
 CLONE = Kind("replica-clone", Severity.WARN)
-FUSE = Kind("replica-fuse", Severity.WARN, "take fuse out of its features, or put it on shared storage instead")
+FUSE = Kind("replica-fuse", Severity.WARN, "remove fuse from its features, or put it on shared storage instead")
 NO_BASE = "replica-no-base"
 NO_SPACE = Kind("replica-space", Severity.WARN, "free space on the target, or replicate to another node")
 _FULL = 0.8

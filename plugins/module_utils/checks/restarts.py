@@ -51,8 +51,8 @@ def check_boot_is_seen(shutdown: GuestShutdown) -> Iterator[Finding]:
     if shutdown.config.agent:
         remedy += ", or let its guest agent answer (VM.GuestAgent.Audit)"
     yield UNPROVEN_BOOT.found(
-        f"max_down needs a proof: {guest.label} counts as up once it is started, so the next guest with the tag"
-        f" {limited[0]} may go down while it still boots",
+        f"max_down needs a health check (proof): {guest.label} counts as up once it is started, so the next"
+        f" guest with the tag {limited[0]} may go down while it still boots",
         remedy,
         tags=limited,
     )

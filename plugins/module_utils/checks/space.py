@@ -63,7 +63,9 @@ def check_move_space(move: MoveFacts) -> Iterator[Finding]:
             together += _space_needed_by_others(move, name, usable - need.space.most)
         shortages = list(_check_shortages(move, pool, need, together))
         yield from shortages
-        for found in judge_pool(pool, together, f"the move of {move.guest.label}", move.thresholds.storage_headroom):
+        for found in judge_pool(
+            pool, together, f"the migration of {move.guest.label}", move.thresholds.storage_headroom
+        ):
             if not shortages or found.id != HEADROOM.id:
                 yield found
 
@@ -89,7 +91,7 @@ def _check_shortages(move: MoveFacts, pool: ReceivingPool, need: StorageNeed, to
     if alone and (alone.certain or not (with_others and with_others.certain)):
         yield _shortage_finding(move, pool, need, alone, "")
     elif with_others:
-        others = f" and {format_count(len(move.arriving), 'more guest')} moving there"
+        others = f" and {format_count(len(move.arriving), 'more guest')} migrating there"
         yield _shortage_finding(move, pool, need, with_others, others)
 
 

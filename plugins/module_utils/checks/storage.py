@@ -24,7 +24,7 @@ NOT_ON_TARGET = Kind("storage-not-on-target", Severity.BLOCK)
 NOT_ON_SOURCE = Kind(
     "storage-not-on-source",
     Severity.BLOCK,
-    "enable the storage during the move, or add the node to the nodes of the storage",
+    "enable the storage during the migration, or add the node to the nodes of the storage",
 )
 INACTIVE = Kind(
     "storage-inactive", Severity.BLOCK, "check on the target why the storage is not available (pvesm status)"
@@ -40,7 +40,7 @@ LOCAL_DISK = Kind("local-disk", Severity.BLOCK, "set with_local_disks: true, or 
 LOCAL_PATH = Kind(
     "local-path",
     Severity.BLOCK,
-    "remove it for the move, or set shared=1 if the path has the same content on every node",
+    "remove it for the migration, or set shared=1 if the path has the same content on every node",
 )
 TWICE = Kind(
     "storage-twice",
@@ -142,7 +142,7 @@ def _why_discs_stay(move: MoveFacts, keys: Sequence[str]) -> str:
     if not move.eject or move.config is None:
         return ""
     reasons = (why_disc_stays(move.config, disc.key) for disc in inserted_images(move.config) if disc.key in keys)
-    return next((f", and its disc stays in: {why}" for why in reasons if why), "")
+    return next((f", and its ISO is not ejected: {why}" for why in reasons if why), "")
 
 
 def _has_storage_of_type(move: MoveFacts, kind: str) -> bool:
@@ -350,7 +350,7 @@ def check_local_disks(move: MoveFacts) -> Iterator[Finding]:
             )
     for key, path in _node_local_paths(move):
         yield LOCAL_PATH.found(
-            f"{key} of {move.guest.label} is {path} on {move.guest.node}, which cannot be moved to {move.target.name}",
+            f"{key} of {move.guest.label} is {path} on {move.guest.node}, which cannot migrate to {move.target.name}",
             node=move.guest.node,
             key=key,
             path=path,

@@ -43,7 +43,7 @@ def check_pools_with_several_ids(scope: Scope) -> Iterator[Finding]:
             else "and give the disks that ID with move_disk"
         )
         yield PER_NODE.found(
-            f"the pool {pool} is the storage {join_with_and(places)}, so guests can neither be replicated nor move"
+            f"the pool {pool} is the storage {join_with_and(places)}, so guests can neither be replicated nor migrate"
             " between these nodes as they are",
             f"use one ID on all of them, {how}",
             storage=min(nodes),

@@ -25,7 +25,7 @@ def check_shutdown_of_server(shutdown: GuestShutdown) -> Iterator[Finding]:
     state, guest = shutdown.state, shutdown.guest
     storages = storages_served_by_guest(state, guest)
     if harm := _describe_harm(state, storages, shutdown.together):
-        what = "its shutdown" if shutdown.stays else "its move"
+        what = "its shutdown" if shutdown.stays else "its migration"
         message = f"{guest.label} serves {_named(storages)}, so during {what} {harm}"
         yield SERVER.found(message, guest=guest.vmid, storage=storages[0], storages=storages)
 
@@ -40,7 +40,7 @@ def check_node_restart(
     storages = storages_served_by_node(state, node)
     if harm := _describe_harm(state, storages, off):
         message = f"node {node} serves {_named(storages)}, so while it is off {harm}"
-        remedy = None if severity is None else f"before you restart {node}, shut those guests down or move their disks"
+        remedy = None if severity is None else f"before you reboot {node}, shut those guests down or move their disks"
         yield SERVER.found(message, remedy, severity=severity, node=node, storage=storages[0], storages=storages)
 
 

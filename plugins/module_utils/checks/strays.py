@@ -55,8 +55,8 @@ def check_leftover_disks(scope: Scope) -> Iterator[Finding]:
             unknown.add(storage.id)
     if unknown:
         yield LEFTOVER.found(
-            f"it is unknown whether moves have left disks on {format_short_list(sorted(unknown))}, whose volumes could"
-            " not be listed, or not be told from disks in use",
+            f"it is unknown whether migrations or disk moves have left disks on {format_short_list(sorted(unknown))},"
+            " whose volumes could not be listed, or not be told from disks in use",
             _HOW_TO_LIST if state.volumes_hidden else _HOW_TO_TELL,
             severity=Severity.INFO,
             storages=sorted(unknown),

@@ -49,7 +49,7 @@ def check_volume_names(move: MoveFacts) -> Iterator[Finding]:
             folder = "qemu-server" if guest.type == "qemu" else "lxc"
             file = f"/etc/pve/nodes/{guest.node}/{folder}/{guest.vmid}.conf"
             if keys[other].startswith("unused"):
-                edit = f"take out the line {keys[other]}"
+                edit = f"remove the line {keys[other]}"
             else:
                 edit = f"write {one} for {other}"
             yield ALIASED.found(
@@ -73,7 +73,7 @@ def check_volume_users(move: MoveFacts) -> Iterator[Finding]:
         verdict = _users_on(move.state, guest.node).judge_source(SeenVolume(guest.node, disk.volid), guest.vmid)
         if verdict.use is VolumeUse.IN_USE:
             yield IN_USE.found(
-                f"the move of {guest.label} takes {disk.volid} from {guest.node}, but {verdict.reason}",
+                f"the migration of {guest.label} takes {disk.volid} from {guest.node}, but {verdict.reason}",
                 node=guest.node,
                 storage=disk.storage,
                 key=disk.key,

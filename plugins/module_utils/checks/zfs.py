@@ -31,11 +31,11 @@ REPLICA_SNAPSHOTS = Kind(
     "create snapshots on the original, or exclude replicas in the configuration of the tool",
 )
 HOLDS = Kind("zfs-hold", Severity.WARN, "release the hold (zfs release), and find out which tool set it")
-LEFTOVER = Kind("zfs-leftover", Severity.WARN, "make sure that no move is in progress, and destroy the snapshot")
+LEFTOVER = Kind("zfs-leftover", Severity.WARN, "make sure that no migration is in progress, and destroy the snapshot")
 REMOVED_JOB = Kind("zfs-removed-job", Severity.WARN)
 TOOLS = Kind("zfs-tools", Severity.WARN, "exclude the datasets of replicated guests in the configuration of the tool")
 POOL = Kind("zfs-pool-health", Severity.WARN, "check zpool status, and replace failed devices first")
-FULL = Kind("zfs-pool-full", Severity.WARN, "free space, move guests away, or add disks to the pool")
+FULL = Kind("zfs-pool-full", Severity.WARN, "free space, migrate guests away, or add disks to the pool")
 FULL_PER_CENT = 80
 SNAPSHOTS_LOST = Kind("zfs-snapshots-lost", Severity.BLOCK)
 SNAPSHOTS_UNKNOWN = Kind(

@@ -47,21 +47,23 @@ def deserialize_snapshot(value: Any) -> ClusterState:
     """
     if not isinstance(value, Mapping) or "schema" not in value:
         raise Invalid(
-            "This is not a snapshot of cluster_info: it has no schema. Give the whole registered result, or a file that"
-            " holds it as JSON."
+            "This is not a cluster snapshot from cluster_info: it has no schema. Give the whole registered result, or"
+            " a file that holds it as JSON."
         )
     schema = value["schema"]
     if not isinstance(schema, int) or isinstance(schema, bool) or schema < 1:
-        raise Invalid(f"This is not a snapshot of cluster_info: its schema is {schema!r}, not a whole number.")
+        raise Invalid(
+            f"This is not a cluster snapshot from cluster_info: its schema is {schema!r}, not a whole number."
+        )
     if schema > SCHEMA:
         raise Invalid(
-            f"The snapshot has schema {schema}, and this release reads schemas up to {SCHEMA}: use the release of"
-            " pve.mobility that wrote it, or a newer one."
+            f"The cluster snapshot has schema {schema}, and this release reads schemas up to {SCHEMA}: use the release"
+            " of pve.mobility that wrote it, or a newer one."
         )
     try:
         state = deserialize(ClusterState, {**value, "schema": SCHEMA})
     except Malformed as problem:
-        raise Invalid(f"The snapshot is damaged: {problem}. Collect it again with cluster_info.") from None
+        raise Invalid(f"The cluster snapshot is damaged: {problem}. Collect it again with cluster_info.") from None
     if schema < _CAUSES_SINCE:
         return replace(state, unknown=tuple(map(_with_cause_of_old_reason, state.unknown)))
     return state

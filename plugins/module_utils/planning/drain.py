@@ -140,7 +140,7 @@ def _plan_and_judge(state: ClusterState, node: str, policy: Policy) -> JudgedPla
     findings = [finding for finding in (*findings, *shutdowns) if finding.id != HA_LIMIT.id]
     problems += budget_problems(state.guests, policy, timed.moves, held)
     problems += [
-        f"{move.label} is excluded, but an HA rule moves it with its partners; exclude all of them, or none."
+        f"{move.label} is excluded, but an HA rule migrates it with its partners; exclude all of them, or none."
         for move in timed.moves
         if move.guest in policy.exclude
     ]
@@ -232,7 +232,7 @@ def stay_of(held: HeldGuest, step: int, policy: Policy, cause: Finding | None = 
         why = f"{why}, and it is paused: a stop would lose its memory"
         remedy = "resume it"
     elif guest.lock and is_running(guest):
-        fate, why = Fate.HOLDS, f"it has a {guest.lock} lock, so it can neither move nor be shut down"
+        fate, why = Fate.HOLDS, f"it has a {guest.lock} lock, so it can neither migrate nor be shut down"
         found = (item for reasons in held.why.reasons.values() for item in reasons if item.id == locks.LOCKED.id)
         remedy = next((item.remedy for item in found), locks.lock_remedy(guest, guest.lock))
     else:

@@ -89,7 +89,7 @@ def check_move(
     :raises Invalid: the guest or the node does not exist.
     """
     guest, target = find_guest(state, wanted), find_node(state, to)
-    title = f"Moving {guest.label} from {guest.node} to {target.name}"
+    title = f"Migrating {guest.label} from {guest.node} to {target.name}"
     if guest.node == target.name:
         return PreflightVerdict(f"{guest.label} is already on {target.name}", (), accept=options.accept)
     movers = MoveBuilder(state, options)

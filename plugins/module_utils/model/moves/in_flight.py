@@ -118,7 +118,7 @@ class MovesInFlight:
 
 
 def describe_moves(moves: Collection[MoveInFlight]) -> str:
-    """Return ``the move of 200 dns1``, or ``the moves of …``."""
-    noun = "moves" if len(moves) > 1 else "move"
+    """Return ``the migration of 200 dns1``, or ``the migrations of …``."""
+    noun = "migrations" if len(moves) > 1 else "migration"
     labels = [move.guest.label for move in moves]
     return f"the {noun} of {format_short_list(labels)}"

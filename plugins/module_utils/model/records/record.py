@@ -40,7 +40,7 @@ TITLES = {
     "drain": "drain of",
     "upgrade": "rolling upgrade",
     "recovery": "recovery of",
-    "remote": "move to another cluster",
+    "remote": "migration to another cluster",
     "apply": "repair of drift",
     REMINDER: "reminder",
 }

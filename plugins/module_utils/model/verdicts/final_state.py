@@ -196,10 +196,13 @@ class ClosingLook:
         if halted and not why:
             return End.DOWN, f"{guest.label} ran before, and is {describe_down_state(guest)} on {guest.node}"
         if guest.vmid in self.restarted and not halted:
-            return End.RESTARTED, f"{guest.label} died after its live move, and HA has restarted it on {guest.node}"
+            return (
+                End.RESTARTED,
+                f"{guest.label} died after its live migration, and HA has restarted it on {guest.node}",
+            )
         if start.targets and guest.node not in start.targets:
             return End.ELSEWHERE, (
-                f"{guest.label} was on {start.targets[0]}, and was then moved to {guest.node} by HA or by someone else"
+                f"{guest.label} was on {start.targets[0]}, and was then migrated to {guest.node} by HA or someone else"
             )
         if halted:
             return End.BY_OTHERS, f"{guest.label} is {guest.status} on {guest.node}: {why}"
@@ -213,14 +216,14 @@ class ClosingLook:
         if guest.vmid in self.in_backup:
             return "it is being backed up"
         if guest.status in ("stopped", "postmigrate", "finish-migrate") and _is_moving(guest):
-            return "it is being moved"
+            return "it is being migrated"
         if start.left_off or (guest.running and guest.status != "prelaunch"):
             return ""
         if guest.managed:
             # The HA manager stops guests with tasks too, also for a move.
             return "somebody has told HA to stop it" if guest.hastate in STOPPED_IN_HA else ""
         if seconds := self.worked_s.get(guest.vmid):
-            return f"it worked for {format_duration(seconds)} after its move, and has probably powered itself off"
+            return f"it worked for {format_duration(seconds)} after its migration, and has probably powered itself off"
         return f"{user} has stopped it" if user else ""
 
 

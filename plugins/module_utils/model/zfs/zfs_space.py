@@ -222,7 +222,7 @@ class Shortage:
         return f"{up_to}{format_size(self.needed)} needed for {what}{why}"
 
 
-EVERY_BLOCK = "a live move to LVM-thin writes every block, whatever discard says"
+EVERY_BLOCK = "a live migration to LVM-thin writes every block, whatever discard says"
 RAIDZ = "small blocks take more space on raidz"
 RESERVED = "a thick volume with a snapshot takes its reservation plus its data"
 UNKNOWN_LAYOUT = "the layout of the pool is unknown, and raidz may need that much"

@@ -170,7 +170,7 @@ def _network_section(found: FoundCluster) -> Section:
         if any(item.id == COROSYNC.id for item in check_network_on_nodes(network, found.networks).findings):
             section.variables["migration_network_accept"] = [COROSYNC.id]
             fix = f"Use {spare}" if spare else "Keep migration_network_bwlimit below the speed of the link"
-            section.notes.append(f"Corosync uses {network} too, and a large move can disturb it. {fix}.")
+            section.notes.append(f"Corosync uses {network} too, and a large migration can disturb it. {fix}.")
     return section
 
 

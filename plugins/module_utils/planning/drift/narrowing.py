@@ -32,5 +32,5 @@ def cut_off_replicas(found: FoundCluster, wishes: Sequence[ZfsDefinition], rules
             for node in sorted(item.wanted.keys() - set(narrowed[name])):
                 yield (
                     f"The file contradicts itself: it wants a replica of {item.guest.label} on {node}, but the storage"
-                    f" {name} without {node}. Add the node to the storage, or take it out of the replication rule."
+                    f" {name} without {node}. Add the node to the storage, or remove it from the replication rule."
                 )

@@ -91,4 +91,4 @@ def budget_refusals(guests: Collection[Guest], policy: Policy, groups: Sequence[
             hint = suggest_name(budget.tag, {tag for guest in guests for tag in guest.tags})
             yield f"max_down: no guest has the tag {budget.tag}.{hint}"
         elif why := next(filter(None, map(budget.excess, groups)), ""):
-            yield f"The disruption budget cannot be kept: {why}. Raise max_down, or move or start one of them first."
+            yield f"The disruption budget cannot be kept: {why}. Raise max_down, or migrate or start one of them first."

@@ -68,9 +68,9 @@ def _describe_advantage(best: Rank, second: Rank) -> str:
     if best.grade.unhealthy_pool != second.grade.unhealthy_pool:
         return "its pool is healthy"
     if best.saturated != second.saturated:
-        return "it has processor time left"
+        return "it has spare CPU capacity"
     if best.avoided != second.avoided:
-        return "it is not needed or emptied later"
+        return "it is not needed or drained later"
     if best.ha_priority != second.ha_priority:
         return "HA rules prefer it"
     if best.load != second.load:

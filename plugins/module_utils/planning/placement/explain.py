@@ -103,7 +103,7 @@ class TargetRefusals:
             node,
             "ha-partner",
             f"guest {other}, which must not run on the same node, is on {node} (an HA rule or a strict placement rule)",
-            "move that guest first, or change the rule",
+            "migrate that guest first, or change the rule",
         )
 
     def note_unavailable_partner(self, node: str, guest: Guest) -> None:
@@ -111,7 +111,7 @@ class TargetRefusals:
         self._set_reason(
             node,
             "ha-partner",
-            f"guest {guest.label}, which has to move with it, is on {guest.node}, which is not available",
+            f"guest {guest.label}, which has to migrate with it, is on {guest.node}, which is not available",
             "bring that node back, or change the rule",
         )
 
@@ -160,9 +160,9 @@ def _older_release(node: str, source: str) -> Finding:
         OLDER_RELEASE,
         severity=Severity.BLOCK,
         message=f"{node} runs an older release than {source}",
-        remedy="upgrade another node first: Proxmox only supports moves from older to newer releases",
+        remedy="upgrade another node first: Proxmox only supports migration from older to newer releases",
     )
-    return found.unsure("such a move often works, but the guest may fail on the older node")
+    return found.unsure("such a migration often works, but the guest may fail on the older node")
 
 
 def _reason_order(finding: str) -> int:

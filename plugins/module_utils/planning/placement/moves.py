@@ -221,8 +221,8 @@ def find_mode(guest: Guest, wanted: str, running: bool) -> Mode:
     mode = Mode(wanted)
     if mode is Mode.ONLINE and guest.type == "lxc" and running:
         raise Invalid(
-            f"{guest.label} is a container: containers cannot move while running. Use mode: restart (it is shut down,"
-            " moved and started), or auto."
+            f"{guest.label} is a container: containers cannot migrate live. Use mode: restart (it is shut down,"
+            " migrated and started), or auto."
         )
     # A stopped guest needs no special mode; Proxmox VE moves it offline whatever is asked.
     return mode if running else Mode.OFFLINE

@@ -131,6 +131,6 @@ def initial_guest_states(entries: Collection[DrainMove], expected_to_run: Iterab
 def cause(sentence: str) -> str:
     """Extract the cause from the message about a failed move."""
     head, mark, rest = sentence.partition(" failed: ")
-    if mark and head.startswith("The move of "):
+    if mark and head.startswith(("The migration of ", "The move of ")):
         sentence = rest
     return sentence.partition(" (task UPID:")[0].rstrip(".")

@@ -132,7 +132,7 @@ def _replay_moves(replay: _Replay, moves: Sequence[Move]) -> None:
         if begins:
             for other in move.after:
                 if other not in ended and any(item.id == other for item in moves):
-                    replay.add_violation(f"{move.label} would start before a move that it waits for has ended.")
+                    replay.add_violation(f"{move.label} would start before a migration that it waits for has ended.")
             _replay_move_start(replay, move, moment)
         else:
             _replay_move_end(replay, move)
@@ -143,13 +143,13 @@ def _replay_move_start(replay: _Replay, move: Move, moment: float) -> None:
     """Check that a move may start, and take its room on the target."""
     guest = replay.state.guest(move.guest)
     if guest is None or replay.where.get(move.guest) != move.source:
-        replay.add_violation(f"{move.label} is not on {move.source} when its move starts.")
+        replay.add_violation(f"{move.label} is not on {move.source} when its migration starts.")
         return
     goes_back = replay.known.get(move.target, ()) < replay.known.get(move.source, ())
     if goes_back and OLDER_RELEASE not in replay.policy.judge.accept:
         replay.add_violation(f"{move.label} would go from {move.source} to an older release on {move.target}.")
     if guest.vmid in replay.moving:
-        replay.add_violation(f"{move.label} would be in two moves at the same time.")
+        replay.add_violation(f"{move.label} would be in two migrations at the same time.")
     replay.moving[guest.vmid] = move.target
     _check_rules(replay, guest, move)
     for place, size in _room_taken(replay, guest, move, move.target).items():
@@ -227,7 +227,7 @@ def _check_node_is_empty(replay: _Replay, step: Step, stopped: Collection[int]) 
     """Record a violation for each guest that would still run on the node when it restarts."""
     for guest in replay.state.guests:
         if replay.where[guest.vmid] == step.node and guest.running and guest.vmid not in stopped:
-            replay.add_violation(f"{guest.label} would still run on {step.node} when it restarts.")
+            replay.add_violation(f"{guest.label} would still run on {step.node} when it reboots.")
 
 
 def _check_nodes_away_together(replay: _Replay, nodes: Sequence[str], api_nodes: Collection[str]) -> None:

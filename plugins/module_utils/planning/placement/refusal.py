@@ -41,8 +41,8 @@ def _suggest_relax_ha_rules(plan: Plan, in_upgrade: bool) -> str:
         " share a node."
     )
     if in_upgrade or plan.kind == "upgrade":
-        return f"{offer} The upgrade moves the guests apart afterwards, and enables the {rules} again."
-    return f"{offer} Later, run this with state=returned to move the guests back and enable the {rules} again."
+        return f"{offer} The upgrade separates the guests afterwards, and enables the {rules} again."
+    return f"{offer} Later, run this with state=returned to migrate the guests back and enable the {rules} again."
 
 
 def _suggest_pinned_option(plan: Plan, held: list[Stay], in_upgrade: bool) -> str:
@@ -50,10 +50,10 @@ def _suggest_pinned_option(plan: Plan, held: list[Stay], in_upgrade: bool) -> st
     guests = format_short_list([stay.label for stay in held])
     nodes = format_short_list(sorted({stay.node for stay in held}))
     them = singular_or_plural(held, "it", "them")
-    auto = f"Set pinned=auto to move {guests} in any way that is safe; what still cannot move is shut down"
+    auto = f"Set pinned=auto to migrate {guests} in any way that is safe; what still cannot migrate is shut down"
     stop = f"Or set pinned=stop to shut {them} down"
     skip = f"pinned=skip to leave {them} running"
-    offer = f"{auto} while its node restarts. {stop} for all of its upgrade. The upgrade starts {them} again."
+    offer = f"{auto} while its node reboots. {stop} for all of its upgrade. The upgrade starts {them} again."
     if in_upgrade:
         # It is too late to skip this node.
         return offer

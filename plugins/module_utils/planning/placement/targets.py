@@ -131,9 +131,9 @@ class TargetSearch:
         if guest.vmid in self.policy.exclude:
             return EXCLUDED
         if self._is_moved_away(guest):
-            return "it is stopped and locked (migrate), like the kept source of a move to another cluster"
+            return "it is stopped and locked (migrate), like the kept source of a migration to another cluster"
         condition = "a template" if guest.template else guest.condition.value
-        return f"it is {condition}, so it does not have to move"
+        return f"it is {condition}, so it does not have to migrate"
 
     def place(self, give_up: bool = False) -> None:
         """Place the guests that have to leave; what HA takes along comes by itself.

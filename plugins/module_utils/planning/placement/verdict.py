@@ -207,9 +207,9 @@ def _explain_left_guest(goal: DrainGoal, history: DrainHistory, look: ClosingLoo
     elif stay is not None:
         why, remedy, fate = stay.why, stay.remedy, stay.fate
     elif guest.managed and goal.maintenance_follows:
-        why, remedy, leaves_later = "HA has just moved it there", _LEAVES_LATER, True
+        why, remedy, leaves_later = "HA has just migrated it there", _LEAVES_LATER, True
     elif guest.managed:
-        why, remedy = f"HA or someone else has just moved it there; {_CAME_BACK}", _CAME_BACK
+        why, remedy = f"HA or someone else has just migrated it there; {_CAME_BACK}", _CAME_BACK
     is_kept_source = guest.maybe_moved_away and fate is Fate.STAYS and guest.vmid not in history.in_transit
     ha_starts_it = guest.hastate in MAY_START and fate is Fate.HOLDS
     moving = ha_starts_it or bool(backup) or (guest.lock == "migrate" and not is_kept_source)
@@ -244,16 +244,16 @@ def _describe_failed_moves(
         return ""
     dead = {entry.move.label: entry for entry in entries if entry.stage == FAILED and entry.harm}
     first, *others = sorted(causes, key=lambda label: label not in dead)
-    headline = f"{', '.join(goal.nodes)} is not empty" if left else "Some guests were not moved"
+    headline = f"{', '.join(goal.nodes)} is not empty" if left else "Some guests were not migrated"
     if dead and not left:
-        headline = "Not all guests have survived their moves"
+        headline = "Not all guests have survived their migrations"
     more = "".join(_describe_death(dead[label], look) for label in others if label in dead)
     if stayed := [label for label in others if label not in dead]:
         if dead:
             more += f" {causes[stayed.pop(0)]}"
         if stayed:
-            more += f" {format_short_list(stayed)} did not move either."
-    moved = f"{sum(entry.arrived for entry in entries)} of {format_count(len(entries), 'guest')} moved"
+            more += f" {format_short_list(stayed)} did not migrate either."
+    moved = f"{sum(entry.arrived for entry in entries)} of {format_count(len(entries), 'guest')} migrated"
     if spared := [item.guest.label for item in left if item.fate is Fate.STOP and item.busy]:
         moved += f". {format_short_list(spared)} {singular_or_plural(spared, 'is', 'are')} not shut down"
     if still_off := [item.guest.label for item in left if item.guest.vmid in goal.owed_start and not item.busy]:

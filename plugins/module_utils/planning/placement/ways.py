@@ -69,7 +69,7 @@ def reason_to_stay(
     staying_s = others_s + delay_s * (1 + len(beside)) + absence_s + times.boot_s
     if moving_s < staying_s * (1 if facts.restarts_vm else _MARGIN):
         return None
-    longer = f"moving it with a restart would keep it down for {format_duration(moving_s)}"
+    longer = f"a restart migration would cause a downtime of {format_duration(moving_s)}"
     if item.not_live:
         return block(STAYING_IS_SHORTER, f"{item.not_live[0].message}, and {longer}", item.not_live[0].remedy)
     return block(STAYING_IS_SHORTER, longer, "replicate it, or keep its volumes on shared storage")

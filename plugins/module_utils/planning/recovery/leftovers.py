@@ -78,7 +78,7 @@ def two_node_warning(state: ClusterState, node: str) -> str:
     if len(remaining) != 2 or has_qdevice:
         return ""
     return (
-        f"Only {join_with_and(remaining)} remain: if one of them fails or restarts, the other has no quorum, and with"
+        f"Only {join_with_and(remaining)} remain: if one of them fails or reboots, the other has no quorum, and with"
         f" HA it resets itself. Once {node} is removed, add a QDevice (pvecm qdevice setup ADDRESS) or a third node."
     )
 

@@ -175,7 +175,7 @@ class Rebuild:
             elif rule.type == TOGETHER_OR_APART:
                 members = [self.arrivals[sid] for sid in rule.sids if sid in self.arrivals]
                 if len(members) < 2:
-                    why = "no other guest of the rule moves with it"
+                    why = "no other guest of the rule migrates with it"
                 elif len({item.node for item in members}) != (1 if rule.positive else len(members)):
                     why = "the nodes on which its guests arrive do not fit it"
                 else:

@@ -342,7 +342,7 @@ def job_plan_warnings(plans: Iterable[GuestPlan]) -> list[str]:
         if item.replicas and guest.node not in item.replicas:
             found.append(
                 f"{guest.label} runs on {guest.node}, which is not one of its replicas ({', '.join(item.replicas)}):"
-                " all of them get a copy. Move it back, or declare the node."
+                " all of them get a copy. Migrate it back, or declare the node."
             )
         if item.migrating and item.changes:
             found.append(f"{guest.label} is migrating: its jobs can only be changed when it has arrived.")

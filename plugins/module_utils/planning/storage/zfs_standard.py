@@ -145,7 +145,7 @@ def _check_nodes(standard: Standard, capacity: int) -> Iterator[Finding]:
             yield warn(
                 "pool-full",
                 f"the pool {pool} of {item.node} is {item.capacity} % full",
-                f"free space, or move guests: ZFS becomes slow above {capacity} %",
+                f"free space, or migrate guests: ZFS becomes slow above {capacity} %",
                 node=item.node,
                 capacity=item.capacity,
             )
@@ -153,7 +153,7 @@ def _check_nodes(standard: Standard, capacity: int) -> Iterator[Finding]:
             yield warn(
                 "pool-full",
                 f"the pool {pool} of {item.node} is {item.reserved} % used or reserved",
-                "free space, or move guests: snapshots of thick volumes fail without it, and replication with them",
+                "free space, or migrate guests: snapshots of thick volumes fail without it, and replication with them",
                 node=item.node,
                 capacity=item.reserved,
             )
@@ -353,7 +353,7 @@ def _plan_disk_moves(
                     "disk-no-space",
                     f"{disk.disk} of {guest.label} does not fit on {storage} of {guest.node} after the moves"
                     f" before it: {-left / 2**30:.1f} GiB are missing",
-                    "free space there, or move the guest to another node first",
+                    "free space there, or migrate the guest to another node first",
                     guest=guest.vmid,
                     node=guest.node,
                     storage=storage,

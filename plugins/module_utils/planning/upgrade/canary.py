@@ -48,15 +48,15 @@ def warning_about_return(state: ClusterState, canary: str, others: Sequence[str]
     """Return a warning if guests could not return from the canary to the other nodes; otherwise nothing."""
     if canary not in state.outdated and (refusing := [name for name in others if name in state.outdated]):
         return (
-            f"Guests that move to {canary} cannot go back to {format_short_list(refusing)} until"
-            f" {singular_or_plural(refusing, 'it is', 'they are')} upgraded: Proxmox VE refuses that move."
+            f"Guests that migrate to {canary} cannot go back to {format_short_list(refusing)} until"
+            f" {singular_or_plural(refusing, 'it is', 'they are')} upgraded: Proxmox VE refuses that migration."
         )
     behind = [
         name for name in others if canary in nodes_without_return(state, name) or _has_older_qemu(state, name, canary)
     ]
     if behind:
         return (
-            f"VMs that move to {canary} may have to be shut down to go back to {format_short_list(behind)}: a live"
+            f"VMs that migrate to {canary} may have to be shut down to go back to {format_short_list(behind)}: a live"
             " migration to an older version is not supported."
         )
     return ""

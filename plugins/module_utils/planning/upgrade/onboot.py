@@ -40,14 +40,14 @@ def with_onboot(plan: Plan, state: ClusterState, keep_stopped: bool = False) -> 
             return stay
         lock = guests[stay.guest].lock
         condition, verb = ("hibernated", "resume") if lock == "suspended" else ("stopped", "start")
-        why = f"it is {condition} and has onboot, so the restart of {stay.node} will {verb} it"
+        why = f"it is {condition} and has onboot, so the reboot of {stay.node} will {verb} it"
         remedy = "to prevent that, run rolling_upgrade with keep_stopped=true"
         if keep_stopped and lock == "backup":
             tool = "qm" if guests[stay.guest].type == "qemu" else "pct"
             remedy = f"remove the lock ({tool} unlock {stay.guest})"
             problems.append(f"keep_stopped cannot keep {stay.label} off, because it has a backup lock: {remedy}.")
         elif keep_stopped:
-            why, remedy = f"it stays {condition}: its onboot is turned off while {stay.node} restarts", ""
+            why, remedy = f"it stays {condition}: its onboot is turned off while {stay.node} reboots", ""
         return replace(stay, why=why, remedy=remedy, findings=tuple(dict.fromkeys((*stay.findings, ONBOOT))))
 
     stays = tuple(map(with_onboot_reason, plan.stays))

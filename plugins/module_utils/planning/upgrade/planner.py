@@ -225,7 +225,7 @@ def _reason_to_skip(state: ClusterState, node: Node, policy: UpgradePolicy, need
     if policy.only is not None and node.name not in policy.only:
         return "it is not one of the selected nodes"
     if needs is not None and not needs.upgrade and not needs.reboot:
-        waits = f"; it waits for a restart for {format_short_list(needs.restart_for)}" if needs.restart_for else ""
+        waits = f"; it needs a reboot for {format_short_list(needs.restart_for)}" if needs.restart_for else ""
         return (needs.why or "there is nothing to upgrade") + waits
     return ""
 

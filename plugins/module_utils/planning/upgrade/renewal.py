@@ -41,7 +41,7 @@ class RenewalTargetSearch(TargetSearch):
             if item.how is How.MAINTENANCE:
                 why = f"an HA rule keeps it on {self.source}"
             elif not self.policy.exclude.isdisjoint(self.affinity.unit(vmid)):
-                why = "the HA manager would move other guests with it"
+                why = "the HA manager would migrate other guests with it"
             else:
                 continue
             del self.placed[vmid]

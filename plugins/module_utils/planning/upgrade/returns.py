@@ -200,5 +200,5 @@ class ReturnOrder:
         if blocking := self._judge(guest, unit, target).judged.blocking:
             return blocking[0].with_remedy
         if rivals := self.rivals(guest, target):
-            return f"a rule keeps it apart from {rivals[0].label}, which stays on {target}"
+            return f"a negative affinity rule separates it from {rivals[0].label}, which stays on {target}"
         return ""

@@ -65,7 +65,7 @@ class RoundRules:
         if state.spare_votes(away) < 1:
             return f"no vote would be left to spare ({state.voting.tally(away | state.offline)})"
         if "ceph" not in state.parts:
-            return "the snapshot does not say whether the nodes run Ceph (use subset: all)"
+            return "the cluster snapshot does not say whether the nodes run Ceph (use subset: all)"
         if state.ceph is not None and (ceph_obstacle := state.ceph.obstacle(away)):
             return ceph_obstacle
         return ""

@@ -434,7 +434,7 @@ class UpgradeSimulation:
         for item in sent:
             guest = self.state.guest(item.guest.vmid)
             if guest is not None and self.known[guest.node] > self.known[node]:
-                why = f"{node} is only restarted and runs an older version than {guest.node}: it cannot return"
+                why = f"{node} is only rebooted and runs an older version than {guest.node}: it cannot return"
                 self.stays.append(Stay.of(guest, number, why))
             elif guest is not None and guest.node != node:
                 facts = movers.move(guest, target)
