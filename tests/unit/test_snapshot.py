@@ -201,7 +201,7 @@ def test_a_truncated_file_is_one_sentence(share: float) -> None:
 @pytest.mark.parametrize(
     ("value", "words"),
     [
-        ([], "not a snapshot of cluster_info"),
+        ([], "not a cluster snapshot"),
         ({"ansible_facts": {}}, "it has no schema"),
         ({"schema": "1"}, "its schema is '1', not a whole number"),
         ({"schema": True}, "not a whole number"),

@@ -209,7 +209,7 @@ def test_a_replicated_partner_is_moved_by_force() -> None:
     moved = replace(known, state=replace(known.state, replication_jobs=(replica,)))
     (finding,) = (item for item in judge_move(moved) if item.id == "ha-partner-stuck")
     assert finding.evidence["because"] == "replica-missing"
-    assert finding.message.endswith("the HA manager would move it anyway and break its jobs")
+    assert finding.message.endswith("the HA manager would migrate it anyway and break its jobs")
     assert "offline" not in finding.remedy
 
 
@@ -225,8 +225,8 @@ def test_what_holds_a_partner_is_said_with_its_remedy() -> None:
         item for item in judge_move(beside("pve1", True, hostpci0="0000:01:00.0")) if item.id == "ha-partner-stuck"
     )
     assert finding.message == (
-        "105 web has to move along with 104 billing-db to pve2, and cannot: 105 web uses hostpci0 of pve1, and the HA"
-        " manager would move the guest anyway"
+        "105 web has to migrate together with 104 billing-db to pve2, and cannot: 105 web uses hostpci0 of pve1, and"
+        " the HA manager would migrate it anyway"
     )
     assert finding.evidence == {"sid": "vm:105", "because": "passthrough-forced"}
 

@@ -37,7 +37,7 @@ FIXTURES = [
 def test_what_may_move_is_counted() -> None:
     (finding,) = (item for item in judged(scope(options=BALANCING, **managed())) if item.id == "ha-auto-rebalance")
     assert finding.message == (
-        "the HA manager rebalances automatically (scheduler dynamic), and may move 1 HA resource during the work"
+        "the HA manager rebalances automatically (scheduler dynamic), and may migrate 1 HA resource during the work"
     )
 
 
