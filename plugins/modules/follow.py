@@ -92,7 +92,7 @@ guests:
     summary:
       description: The state in one sentence.
       type: str
-      sample: 104 billing-db moved from pve1 to pve3 in 552 s, paused for 64 ms
+      sample: 104 billing-db migrated from pve1 to pve3 in 552 s, paused for 64 ms
     waiting_for_ha: {description: Whether the HA manager has yet to start the move., type: bool, sample: false}
     elapsed_s:
       description: Seconds since the migration was requested, or since this task started to follow it.

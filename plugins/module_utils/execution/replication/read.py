@@ -36,7 +36,7 @@ from ...model.storage.disk import Disk, owner_of
 from ...model.verdicts.replica import Replica, judge_replica, replicated_disks, volumes_on_target
 from ...model.zfs.zfs_space import SpaceNeed
 from ...planning.replication.replica_set import GuestPlan, effective_jobs
-from ..rights import read_rights, require_privileges
+from ..rights import read_rights, recent_rights, require_privileges
 from ..selector import Selector
 from ..snapshot.collect import SnapshotParts, collect_snapshot
 from ..snapshot.replicas import with_replica_evidence
@@ -157,10 +157,22 @@ def with_copy_verdicts(session: Session, state: ClusterState, plans: Sequence[Gu
 
 def stale_volume_findings(session: Session, guest: Guest, job: ReplicationJob) -> list[Finding]:
     """Return a finding if the first run of a job that does not exist yet would delete volumes on its target."""
+    if _has_no_volume_on(session, guest, job.target):
+        return []
     wanted = SnapshotParts(PARTS, Selector(frozenset({guest.vmid})), nodes=frozenset({guest.node, job.target}))
     new = replace(job, last_sync=0, seen=False)
     state = with_replica_evidence(session, collect_snapshot(session, wanted), [new])
     return list(check_stale_volumes(guest, judge_replica(state, new), sorted({guest.node, job.target})))
+
+
+def _has_no_volume_on(session: Session, guest: Guest, node: str) -> bool:
+    """Return whether the storages of a guest are seen to have none of its volumes on a node."""
+    rights = recent_rights(session)
+    with ignoring(ApiError):
+        storages = {disk.storage for disk in read.config(session, guest).disks if disk.storage}
+        if all(rights.sees_volumes(storage, guest.vmid) for storage in storages):
+            return not any(read.volumes(session, node, storage, guest.vmid) for storage in storages)
+    return False
 
 
 def volumes_left_by_removal(session: Session, jobs: Sequence[ReplicationJob]) -> dict[str, str]:
