@@ -2,7 +2,7 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
-# Create an account and API token with the least privileges they need. Run it once, as an administrator:
+# Create an account and API token with the least privileges. Run it as an administrator:
 #
 #   export PROXMOX_HOST=pve1.example.org PROXMOX_USER=root@pam PROXMOX_PASSWORD=… PROXMOX_CA_PATH=pve-root-ca.pem
 #   ansible-playbook pve.mobility.api_access -e features=audit,migrate -e secret_file=mobility.secret --check --diff
@@ -13,16 +13,16 @@
 # pve_api_token_secret and pve_ca_path, for example in an inventory with one host per cluster.
 #
 # Variables, with defaults in parentheses (lists can be separated by commas):
-#   features: what the account is used for (list), such as everyday; they are added to those that it has
-#   secret_file: file for the secret of a new token
-#   account (mobility@pve): name of the account
-#   token (ansible): name of its token
-#   role (mobility): name of its role
+#   features: features to add to the account, such as everyday (list)
+#   secret_file: file for a new token's secret
+#   account (mobility@pve): user name
+#   token (ansible): token name
+#   role (mobility): role name
 #   pools, guests, storages (all): the only ones that the account may change (list)
 #   expire: when the token expires, as Unix time, or its lifetime, such as 90d
 #   exclusive (false): remove other rights of the account
-#   revoke (false): remove the features, guests, pools and storages that an earlier run has named and this one does not
-#   renew (false): replace the secret of the token
+#   revoke (false): remove features, guests, pools and storages that only earlier runs have named
+#   renew (false): replace the token's secret
 #   state (present): absent removes the token, its permissions and the roles; the user stays
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Manage an account with the least privileges

@@ -8,29 +8,27 @@
 #   ansible-playbook pve.mobility.apply -e @cluster.yml -e allow=moves,stops,removals
 #
 # The token needs the features audit, standards and replication. Add drain and move_disk for moves, stop for stops,
-# ha for HA rules, and proof for a proof that runs inside VMs.
+# ha for HA rules, and proof for health checks inside VMs.
 #
 # Set the connection in PROXMOX_HOST, PROXMOX_USER, PROXMOX_TOKEN_ID, PROXMOX_TOKEN_SECRET and PROXMOX_CA_PATH, or
 # in the variables pve_api_host, pve_api_user, pve_api_token_id, pve_api_token_secret and pve_ca_path, for example in
 # an inventory with one host per cluster.
 #
 # Variables, with defaults in parentheses (lists can be separated by commas):
-#   file: the cluster file, instead of -e @FILE or the variables of the inventory; it may also be UTF-16
+#   file: the cluster file, also in UTF-16, instead of -e @FILE or inventory variables
 #   allow: moves (of guests and disks), stops (of guests), removals (of replicas, storage IDs, copied disks and
-#     limits), repairs (of replicas whose old volumes have to be set aside) (list)
-#   plan: the ID that --check has printed; the run takes no other steps, and does not ask
-#   auto (false): in a terminal, do not ask before guests are stopped or something is removed
+#     limits), repairs (setting old replica volumes aside) (list)
+#   plan: the ID from --check; only that plan runs, without asking
+#   auto (false): do not ask before shutdowns and removals
 #   report: files, .html, .md or .json (list)
-#   pve_notify_url: webhook for a message about a change or a failure (Slack, Mattermost, Gotify, ntfy and others)
-#   pve_notify_fields: more fields for it, such as the topic of ntfy or the chat_id of Telegram (dictionary)
-#   policy: how guests move; its options, such as parallel, max_down, max_pause and bwlimit, are also variables of their
-#     own, as in the module apply (dictionary)
-#   accept: IDs of findings that do not stop a move
+#   pve_notify_url: webhook for notifications (Slack, Mattermost, Gotify, ntfy and others)
+#   pve_notify_fields: its extra fields, such as ntfy's topic or Telegram's chat_id (dictionary)
+#   policy: migration options as in the module apply; each is also a variable (dictionary)
+#   accept: IDs of findings to accept
 #   step_timeout (1h): how long a step may take; 0 means no limit
-#   take_over (false): resume at once although another run seems to be at work
-#   record (cluster): where the work is recorded: cluster or file
-#   link_nodes (auto): inventory hosts of the nodes, to ask for the speed of links, over SSH as root, if
-#     migration_network_min_speed is set
+#   take_over (false): take the work over from another run at once
+#   record (cluster): where to record the work: cluster or file
+#   link_nodes (auto): nodes to ask for link speeds over SSH, if migration_network_min_speed is set
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Repair the drift of a cluster
   hosts: >-

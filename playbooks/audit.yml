@@ -2,7 +2,7 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
-# Check the whole cluster, and whether any node can fail, and write a report. Nothing is changed.
+# Check the whole cluster, and whether any node can fail, and write a report. Read-only.
 #
 #   ansible-playbook pve.mobility.audit
 #   ansible-playbook pve.mobility.audit -e report=audit.md -e fail_on=block
@@ -19,10 +19,10 @@
 #   accept: IDs of findings to accept
 #   accept_note: why you accept them
 #   rules, thresholds, isolated: as in the module preflight
-#   min_speed (migration_network_min_speed): Mbit/s that each link of the migration network must have
-#   min_mtu (migration_network_min_mtu): MTU that each of these links must have
-#   zfs_nodes (auto): inventory hosts of the nodes, to check for snapshots and tools that interfere with
-#     replication, and for the speed of links, over SSH as root. Hosts of other clusters are skipped.
+#   min_speed (migration_network_min_speed): required Mbit/s of migration links
+#   min_mtu (migration_network_min_mtu): their required MTU
+#   zfs_nodes (auto): nodes to check over SSH for link speeds, and for snapshots and tools that disturb replication.
+#     Hosts of other clusters are skipped.
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Audit a cluster
   hosts: >-

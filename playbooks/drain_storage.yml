@@ -14,21 +14,21 @@
 # an inventory with one host per cluster.
 #
 # Variables, with defaults in parentheses (lists can be separated by commas):
-#   storage: the storage to empty
+#   storage: the storage to drain
 #   targets (all other storages): target storages, best first (list)
 #   exclude: guests whose disks stay: IDs, ranges or names, or conditions such as tags=gpu (list)
-#   parallel (2): how many guests have their disks moved at the same time
+#   parallel (2): simultaneous guests
 #   bwlimit: limit of each move, such as 100M
 #   start_until: time of day after which no new move starts
-#   allow_stop (false): restart containers to move their volumes
-#   stop_timeout (3m): how long a guest may take to shut down for that
+#   allow_stop (false): shut down containers and VMs whose disks cannot move live
+#   stop_timeout (3m): how long a guest may take to shut down
 #   accept: IDs of findings to accept
 #   report: a file, .html, .md or .json
 #   require_empty (true): fail if something is left
-#   pve_notify_url: webhook for a message at the end (Slack, Mattermost, Gotify, ntfy and others)
-#   pve_notify_fields: more fields for it, such as the topic of ntfy or the chat_id of Telegram (dictionary)
+#   pve_notify_url: webhook for notifications (Slack, Mattermost, Gotify, ntfy and others)
+#   pve_notify_fields: its extra fields, such as ntfy's topic or Telegram's chat_id (dictionary)
 #   pve_hosts (localhost): inventory hosts that represent clusters
-- name: Empty a storage
+- name: Drain a storage
   hosts: >-
     {{ pve_hosts | default('localhost')
        if query('ansible.builtin.inventory_hostnames', [pve_hosts | default('localhost')] | flatten | join(',')) else 'localhost' }}
@@ -71,7 +71,7 @@
       when: pve_notify_url is defined and not ansible_check_mode
       vars: {notify_quiet: true}
 
-    - name: Empty the storage
+    - name: Drain the storage
       ansible.builtin.include_role:
         name: pve.mobility.drain_storage
       vars:

@@ -2,7 +2,7 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
-# Compare a cluster with its file. Fails on drift, and on what is unknown. Nothing is changed in the cluster.
+# Compare a cluster with its file. Fails on drift, and on what is unknown. Read-only.
 #
 #   ansible-playbook pve.mobility.drift -e @cluster.yml
 #   ansible-playbook pve.mobility.drift -e @cluster.yml -e report=drift.html,drift.xml
@@ -14,12 +14,11 @@
 # an inventory with one host per cluster.
 #
 # Variables, with defaults in parentheses (lists can be separated by commas):
-#   file: the cluster file, instead of -e @FILE or the variables of the inventory; it may also be UTF-16
+#   file: the cluster file, also in UTF-16, instead of -e @FILE or inventory variables
 #   report: files, .html, .md, .json, .xml (JUnit) or .prom (Prometheus) (list)
-#   link_nodes (auto): inventory hosts of the nodes, to ask for the speed of links, over SSH as root, if
-#     migration_network_min_speed is set
-#   pve_notify_url: webhook for a message about drift (Slack, Mattermost, Gotify, ntfy and others)
-#   pve_notify_fields: more fields for it, such as the topic of ntfy or the chat_id of Telegram (dictionary)
+#   link_nodes (auto): nodes to ask for link speeds over SSH, if migration_network_min_speed is set
+#   pve_notify_url: webhook for notifications (Slack, Mattermost, Gotify, ntfy and others)
+#   pve_notify_fields: its extra fields, such as ntfy's topic or Telegram's chat_id (dictionary)
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Check a cluster for drift
   hosts: >-

@@ -2,48 +2,46 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
-# Move all guests off a node, several at a time, and preferably to their replicas.
+# Migrate all guests off a node, several at a time, and preferably to their replicas.
 #
 #   ansible-playbook pve.mobility.evacuate_node -e node=pve1 --check
 #   ansible-playbook pve.mobility.evacuate_node -e node=pve1
 #   ansible-playbook pve.mobility.evacuate_node -e node=pve1 -e targets=pve2,pve3 -e pinned=auto -e report=pve1.html
 #   ansible-playbook pve.mobility.evacuate_node -e node=pve1 -e state=returned
 #
-# The token needs the feature drain. For pinned=stop add stop, and also ha if such a guest is under HA. For maintenance
-# and target_storage add the features of those names, sync to update replicas before a move, and proof for a proof that
-# runs inside VMs. pinned=auto needs what pinned=stop does, eject and target_storage.
+# The token needs the feature drain. For pinned=stop add stop, and also ha if such a guest is HA-managed. For maintenance
+# and target_storage add the features of those names, sync to update replicas before a migration, and proof for health
+# checks inside VMs. pinned=auto needs what pinned=stop does, eject and target_storage.
 #
 # Set the connection in PROXMOX_HOST, PROXMOX_USER, PROXMOX_TOKEN_ID, PROXMOX_TOKEN_SECRET and PROXMOX_CA_PATH, or
 # in the variables pve_api_host, pve_api_user, pve_api_token_id, pve_api_token_secret and pve_ca_path, for example in
 # an inventory with one host per cluster.
 #
 # Variables, with defaults in parentheses (lists can be separated by commas):
-#   node: the node to empty
+#   node: the node to drain
 #   targets (all other nodes): nodes that may take guests (list)
-#   policy: how guests move; its options, such as parallel, max_down, max_pause, bwlimit and target_storage, are also
-#     variables of their own, as in the module migrate (dictionary)
-#   pinned (fail): what to do with running guests that cannot move as they are: fail, auto, stop or skip
+#   policy: migration options as in the module migrate; each is also a variable (dictionary)
+#   pinned (fail): for running guests that cannot migrate: fail, auto, stop or skip
 #   stay: guests that go down with their node instead of migrating, such as 301 or tags=k8s; the token needs what
 #     pinned=stop does (list)
-#   relax_ha_rules (false): disable an HA rule that keeps guests apart while there are too few nodes for them; the token
+#   relax_ha_rules (false): disable a negative affinity rule while it lacks nodes; the token
 #     needs the feature ha
 #   exclude: guests that stay where they are, such as 111 or tags=gpu (list)
 #   maintenance (false): turn on HA maintenance mode afterwards
-#   node_host (the host with the name of the node): inventory host for maintenance mode, used if no API host runs
-#     pve-manager 9.2.33 or newer
+#   node_host (the node's name): inventory host for maintenance mode, if all API hosts are older than pve-manager 9.2.33
 #   accept: IDs of findings to accept
-#   before_drain: task file to run before the first guest leaves a node
-#   after_drain: task file to run when the guests of a node run again
+#   before_drain: hook (task file) before the first guest leaves a node
+#   after_drain: hook (task file) when its guests run again
 #   report: a file, .html, .md or .json
 #   journal: journal file
-#   state (drained): returned brings the guests back after the work on the node, restored only starts those that were
+#   state (drained): returned migrates the guests back, restored only starts those that were
 #     shut down, abandoned also forgets the drain. All turn off HA maintenance mode if the drain turned it on, or if
 #     maintenance is true.
 #   take_over (false): take the work over from another run at once
-#   drop_safeguards: what unfinished work was started with and is to continue without, such as proof or after_drain (list)
+#   drop_safeguards: safeguards to resume without, such as proof or a hook (list)
 #   record (cluster): where to record the work: cluster or file
-#   pve_notify_url: webhook for a message at the end (Slack, Mattermost, Gotify, ntfy and others)
-#   pve_notify_fields: more fields for it, such as the topic of ntfy or the chat_id of Telegram (dictionary)
+#   pve_notify_url: webhook for notifications (Slack, Mattermost, Gotify, ntfy and others)
+#   pve_notify_fields: its extra fields, such as ntfy's topic or Telegram's chat_id (dictionary)
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Evacuate a node
   hosts: >-
@@ -95,7 +93,7 @@
       when: pve_notify_url is defined and not ansible_check_mode
       vars: {notify_quiet: true}
 
-    - name: Empty the node
+    - name: Drain the node
       ansible.builtin.include_role:
         name: pve.mobility.drain_node
         tasks_from: "{{ 'main' if variables.given.state == 'drained' else 'restore' }}"

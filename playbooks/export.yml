@@ -2,8 +2,7 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
-# Write the ZFS storages, migration options, replicas and placement of a cluster to a file of variables. Nothing is
-# changed in the cluster.
+# Write ZFS storages, migration options, replicas and placement to a cluster file. Read-only.
 #
 #   ansible-playbook pve.mobility.export -e dest=cluster.yml
 #   ansible-playbook pve.mobility.export -e dest=cluster.yml -e update=true --diff
@@ -16,7 +15,7 @@
 #
 # Variables, with defaults in parentheses (lists can be separated by commas):
 #   dest (cluster.yml): the file. A folder such as host_vars gets HOST.yml for each cluster.
-#   update (false): take the changes of the cluster into the file, and keep its comments and your own rules; needs
+#   update (false): update the file, and keep its comments and your rules; needs
 #     ruamel.yaml
 #   overwrite (false): replace a file that differs
 #   pve_hosts (localhost): inventory hosts that represent clusters

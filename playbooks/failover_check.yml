@@ -2,8 +2,7 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
-# Show what each guest would lose if its node failed now: whether it can start on another node, who would start it, how
-# old its data is there, and whether it has a backup. Fails if a guest does not meet the requirements. Changes nothing.
+# Show what each guest would lose if its node failed now. Fails if a guest misses the requirements. Read-only.
 #
 #   ansible-playbook pve.mobility.failover_check -e node=pve1 -e rpo=15m
 #   ansible-playbook pve.mobility.failover_check -e rpo=15m -e '{"rpo_by_tag": {"db": "5m"}, "require_ha": true}'
@@ -23,9 +22,9 @@
 #   guests (all): IDs, ranges or names, or conditions such as tags=web
 #   report: a file, .html, .md or .json
 #   previous: output of replication_audit, for a node that has already failed
-#   zfs_nodes (auto): inventory hosts of the nodes, to ask for copies and keys, for guests of offline
-#     nodes and for waiting receivers, over SSH as root. Hosts that you name must have the names of the nodes.
-#   offsite_hosts (the group pve_offsite, if it exists): inventory hosts with offsite copies, to list them, over SSH as root
+#   zfs_nodes (auto): nodes to ask over SSH for copies, keys, guests of offline nodes and waiting receivers. Host names
+#     must match node names.
+#   offsite_hosts (the group pve_offsite, if it exists): hosts whose offsite copies are listed over SSH
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Check the effects of a failover
   hosts: >-

@@ -2,9 +2,8 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
-# Test whether guests boot from their replicas. Temporary guests are started from clones, without a network or in an
-# isolated one, and removed again. Fails if a guest does not boot. A long drill stops replication of its guests
-# until it ends; --check says how old their copies can get.
+# Test whether guests boot from their replicas. Fails if one does not. A long drill holds up their replication; --check
+# shows for how long.
 #
 #   ansible-playbook pve.mobility.failover_drill -e guests=billing-db,web1,web2 --check
 #   ansible-playbook pve.mobility.failover_drill -e guests=billing-db,web1,web2 -e report=drill.html
@@ -19,17 +18,17 @@
 #
 # Variables, with defaults in parentheses (lists can be separated by commas):
 #   guests: IDs or names, or a selector such as tags=db
-#   node_host (the first node that answers): any node as an inventory host, to which Ansible connects as root
+#   node_host (the first node that answers): inventory host of any node, for SSH
 #   boot_order (as a node starts them): tags; guests with the first one boot first (list)
-#   bridge: isolated bridge for the temporary guests; without it, their network devices have no link
-#   proof: port or command that proves that a guest has booted (by default the guest agent, or systemd of a container)
+#   bridge: isolated bridge for the temporary guests; otherwise they have no link
+#   proof: health check after the boot, a port or command (by default the guest agent, or systemd of a container)
 #   proof_by_tag: the same for guests with a tag (dictionary)
-#   parallel (4): how many guests to boot at the same time
-#   boot_timeout (5m): how long to wait for the proof of each guest
-#   first_vmid (9000000): the ID of a temporary guest is this number plus the ID of the guest
+#   parallel (4): simultaneous boots
+#   boot_timeout (5m): how long to wait for each health check
+#   first_vmid (9000000): added to each ID for the temporary guest
 #   report: a file, .html, .md or .json
-#   pve_notify_url: webhook for a message about the result (Slack, Mattermost, Gotify, ntfy and others)
-#   pve_notify_fields: more fields for it, such as the topic of ntfy or the chat_id of Telegram (dictionary)
+#   pve_notify_url: webhook for notifications (Slack, Mattermost, Gotify, ntfy and others)
+#   pve_notify_fields: its extra fields, such as ntfy's topic or Telegram's chat_id (dictionary)
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Start guests from their replicas
   hosts: >-

@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
 # Import VMs from VMware, start them, and report which of them boot. The old VMs are not changed. Fails if a VM was not
-# imported, or has not proved that it boots. Run it again to continue: nothing is imported twice.
+# imported, or fails its health check. Run it again to resume.
 #
 #   ansible-playbook pve.mobility.import_wave -e vms=wave1.csv -e storage=tank -e networks=vmbr0 --check
 #   ansible-playbook pve.mobility.import_wave -e vms=wave1.csv -e storage=tank -e networks=vmbr0 -e report=wave1.html
@@ -17,22 +17,21 @@
 # an inventory with one host per cluster.
 #
 # Variables, with defaults in parentheses (lists can be separated by commas):
-#   vms: VMs on the ESXi host that is the storage esx, such as esx:web1,esx:web2, or a CSV or xlsx file, also one of
-#     RVTools (list)
+#   vms: VMs on an ESXi storage, such as esx:web1,esx:web2, or a CSV, xlsx or RVTools file (list)
 #   storage: storage for the disks
 #   networks: bridge for the network cards, or a dictionary with bridges by port group
 #   node (the one with the most free memory): node that imports and runs the VMs
 #   virtio (only for Linux in qcow2 and raw images): whether the guests have the virtio drivers
-#   start (true): whether to start the VMs and wait until they prove that they boot
-#   live (false): whether to start them while they are still copied
-#   proof: what proves that a guest has booted, such as 443 or {name}.example.org:443 (by default the guest agent)
-#   boot_timeout (5m): how long to wait for the proof of each guest
-#   parallel (2): how many VMs to copy at the same time
+#   start (true): start the VMs and wait for their health checks
+#   live (false): start them while they are still copied
+#   proof: health check after the boot, such as 443 or {name}.example.org:443 (by default the guest agent)
+#   boot_timeout (5m): how long to wait for each health check
+#   parallel (2): simultaneous imports
 #   rate (100): MB/s of all disks together, to estimate the duration
-#   accept: IDs of findings that must not prevent an import (list)
+#   accept: IDs of findings to accept (list)
 #   report: a file, .html, .md or .json
-#   pve_notify_url: webhook for a message about the result (Slack, Mattermost, Gotify, ntfy and others)
-#   pve_notify_fields: more fields for it, such as the topic of ntfy or the chat_id of Telegram (dictionary)
+#   pve_notify_url: webhook for notifications (Slack, Mattermost, Gotify, ntfy and others)
+#   pve_notify_fields: its extra fields, such as ntfy's topic or Telegram's chat_id (dictionary)
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Import VMs from VMware
   hosts: >-

@@ -2,7 +2,7 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
-# Move the disks of a guest to another storage, and wait until that is done.
+# Move the disks of a guest to another storage.
 #
 #   ansible-playbook pve.mobility.move_disk -e guest=billing-db -e storage=ceph-ssd --check
 #   ansible-playbook pve.mobility.move_disk -e guest=billing-db -e storage=ceph-ssd -e delete=true
@@ -16,13 +16,13 @@
 #
 # Variables, with defaults in parentheses (lists can be separated by commas):
 #   guest: ID or name of the guest
-#   storage: the storage to move the disks to
+#   storage: target storage
 #   disk (all): disks such as scsi0 or rootfs (list)
 #   from_storage: with all disks, only those on this storage
 #   format (unchanged if possible): raw, qcow2 or vmdk
-#   delete (false): delete the old disks. Otherwise the guest keeps them as unused disks.
-#   allow_stop (false): restart a container to move its volumes
-#   stop_timeout (3m): how long the guest may take to shut down for that
+#   delete (false): delete the old disks instead of keeping them as unused
+#   allow_stop (false): shut down containers and VMs whose disks cannot move live
+#   stop_timeout (3m): how long a guest may take to shut down
 #   bwlimit: limit of each move, such as 100M
 #   accept: IDs of findings to accept
 #   move_timeout (0): how long to wait, such as 1h; 0 means no limit

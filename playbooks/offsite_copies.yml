@@ -2,17 +2,16 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
-# Copy guests to a ZFS server outside the cluster on a schedule, with pve-zsync. Run it again after guests have moved or a
+# Copy guests to a ZFS server outside the cluster on a schedule, with pve-zsync. Run it again after guests have migrated or a
 # node has failed: the jobs follow the guests.
 #
 #   ansible-playbook -i hosts.yml pve.mobility.offsite_copies -e host=backup1 -e dataset=tank/offsite --check
 #   ansible-playbook -i hosts.yml pve.mobility.offsite_copies -e host=backup1 -e dataset=tank/offsite
 #   ansible-playbook -i hosts.yml pve.mobility.offsite_copies -e '{"host": "backup1", "dataset": "tank/db", "guests": {"tags": ["db"]}, "keep_offsite": 30}'
 #
-# The nodes must be hosts in the inventory, and the server a host too. Ansible must be root on all
-# of them.
+# The nodes and the server must be in the inventory, with SSH as root.
 #
-# The token needs the feature audit. With drain, it also notes its jobs in the cluster, so that moves warn before they
+# The token needs the feature audit. With drain, it also notes its jobs in the cluster, so that migrations warn before they
 # leave a job behind.
 #
 # Set the connection in PROXMOX_HOST, PROXMOX_USER, PROXMOX_TOKEN_ID, PROXMOX_TOKEN_SECRET and PROXMOX_CA_PATH, or
@@ -24,9 +23,9 @@
 #   guests (all): as in the module replication_info. The jobs of other guests are left alone.
 #   address (its ansible_host or name): address at which the nodes reach the host
 #   job (offsite): name of the jobs
-#   schedule (0 2 * * *): when to copy, in the format of cron
-#   keep (1): number of snapshots to keep in the cluster
-#   keep_offsite (14): number of copies to keep on the host
+#   schedule (0 2 * * *): cron schedule
+#   keep (1): snapshots to keep in the cluster
+#   keep_offsite (14): copies to keep on the host
 #   bwlimit: limit of each copy, such as 50M
 #   state (present): absent removes the jobs of the selected guests, but no copies
 #   others (keep with guests, otherwise warn): remove ends the jobs of guests that are not selected; warn ends only those

@@ -2,13 +2,13 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
-# Restore guests from their offsite copies to a node, and start them if you ask for it. The copies are not changed.
+# Restore guests from their offsite copies to a node. The copies are not changed.
 #
 #   ansible-playbook -i hosts.yml pve.mobility.offsite_restore -e guest=104 -e node=pve2 -e storage=tank -e host=backup1 -e dataset=tank/offsite --check
 #   ansible-playbook -i hosts.yml pve.mobility.offsite_restore -e guest=104 -e node=pve2 -e storage=tank -e host=backup1 -e dataset=tank/offsite
 #   ansible-playbook -i hosts.yml pve.mobility.offsite_restore -e guests=all -e node=pve2 -e storage=tank -e host=backup1 -e dataset=tank/offsite -e start=auto
 #
-# The node and the host with the copies must be hosts in the inventory where Ansible is root. The cluster can be a new one.
+# The node and the server must be in the inventory, with SSH as root. The cluster can be new.
 #
 # The token needs no more than the feature audit.
 #
@@ -26,13 +26,13 @@
 #   time (the newest complete one): time of the copy, such as 2026-11-23_02:00:00; for several guests, the latest time or day
 #   start (none): which restored guests to start: all, none, or auto for those that start at boot
 #   boot_order (as a node starts them): tags; guests with the first one boot first (list)
-#   proof: port or command that proves that a guest has booted (by default as in failover_drill)
+#   proof: health check after the boot, a port or command (by default as in failover_drill)
 #   proof_by_tag: the same for guests with a tag (dictionary)
-#   boot_timeout (5m): how long to wait for the proof of each guest
+#   boot_timeout (5m): how long to wait for each health check
 #   placement (pve_placement): placement rules (list)
 #   accept: placement, to restore guests against strict placement rules too (list)
 #   powered_off: for guests of dead nodes, your statement that these nodes have no power (list)
-#   fence: instead, a file with your tasks that cut the power of fence_node, as for recover_node
+#   fence: instead, a hook as for recover_node
 - name: Find the node in the inventory
   hosts: localhost
   gather_facts: false

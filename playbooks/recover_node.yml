@@ -2,8 +2,8 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
-# Start the guests of a dead node on the other nodes, from their replicas or from shared storage. With --check, show what
-# each would lose. Nothing starts without proof that the node is off: set powered_off, or fence.
+# Start the guests of a dead node on the other nodes, from their replicas or from shared storage. The node must be off:
+# set powered_off, or fence.
 #
 #   ansible-playbook pve.mobility.recover_node -e node=pve1 --check
 #   ansible-playbook pve.mobility.recover_node -e node=pve1 -e powered_off=pve1
@@ -19,26 +19,25 @@
 #   node: the node that has died
 #   state (recovered): recovered; returned when it is back; retired if it is lost; abandoned to only remove the record
 #   powered_off: your statement that this node has no power (list)
-#   fence: a file with your tasks that cut the power of fence_node, and fail if they cannot
-#   lower_expected_votes (false): go on although the remaining nodes have no quorum, as with two nodes
-#   node_host (the first other node that answers): a surviving node, to which Ansible connects as root
+#   fence: hook that cuts the power of fence_node, or fails
+#   lower_expected_votes (false): continue without a quorum, as with two nodes
+#   node_host (the first other node that answers): a surviving node, for SSH
 #   guests (all): IDs or names, or a selector such as tags=db
 #   exclude: guests to leave alone
 #   to (all): the only nodes that get guests and new replicas (list)
 #   accept: missing-disk, missing-device, mixed-times, no-room, may-not-start, moved-away or placement (list)
-#   accept_old_copy: guests that may start from a copy that is far older than its schedule promises, or than another
+#   accept_old_copy: guests that may start from an outdated copy
 #   discard: guests, or all, whose data beyond the recovered copy is not kept
 #   start (auto): auto for the guests that ran; all; or none
 #   boot_order (as a node starts them): tags; guests with the first one boot first (list)
-#   policy: how guests move; its options, such as parallel, max_down, proof, proof_by_tag and boot_timeout, are also
-#     variables of their own, as in the module migrate (dictionary)
-#   restore_redundancy (false): replace the replicas on the dead node by new ones on the remaining nodes
-#   move_home (true): with state=returned, whether the guests move back
-#   take_over (false): resume at once although another run seems to be at work
-#   record (cluster): where the work is recorded: cluster or file
-#   offsite_hosts (the group pve_offsite, if it exists): inventory hosts with offsite copies, to list them, over SSH as root
-#   pve_notify_url: webhook for a message about the result (Slack, Mattermost, Gotify, ntfy and others)
-#   pve_notify_fields: more fields for it, such as the topic of ntfy or the chat_id of Telegram (dictionary)
+#   policy: migration options as in the module migrate; each is also a variable (dictionary)
+#   restore_redundancy (false): replace the dead node's replicas on other nodes
+#   move_home (true): with state=returned, whether the guests migrate back
+#   take_over (false): take the work over from another run at once
+#   record (cluster): where to record the work: cluster or file
+#   offsite_hosts (the group pve_offsite, if it exists): hosts whose offsite copies are listed over SSH
+#   pve_notify_url: webhook for notifications (Slack, Mattermost, Gotify, ntfy and others)
+#   pve_notify_fields: its extra fields, such as ntfy's topic or Telegram's chat_id (dictionary)
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Recover a dead node
   hosts: >-

@@ -2,7 +2,7 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
-# Move guests to another cluster, with their HA, replication, pool and backup jobs.
+# Migrate guests to another cluster, with their HA, replication, pool and backup jobs.
 #
 #   ansible-playbook pve.mobility.remote_migrate -e guests=web,db -e target_cluster=new --check
 #   ansible-playbook pve.mobility.remote_migrate -e guests=pool=shop -e target_cluster=new -e target_storage=tank:fast
@@ -10,15 +10,15 @@
 #
 # Proxmox VE calls the API for this experimental. The source is kept, stopped and locked, unless you set delete.
 #
-# The token needs the feature remote_source, and that of the target cluster remote_target. In both, add ha for guests
-# under HA, and remote_backup for backup jobs.
+# The token needs the feature remote_source, and that of the target cluster remote_target. In both, add ha for
+# HA-managed guests, and remote_backup for backup jobs.
 #
 # Set the connection in PROXMOX_HOST, PROXMOX_USER, PROXMOX_TOKEN_ID, PROXMOX_TOKEN_SECRET and PROXMOX_CA_PATH, or
 # in the variables pve_api_host, pve_api_user, pve_api_token_id, pve_api_token_secret and pve_ca_path, for example in
 # an inventory with one host per cluster.
 #
 # Variables, with defaults in parentheses (lists can be separated by commas):
-#   target_cluster: the inventory host that has the connection variables of the other cluster
+#   target_cluster: inventory host of the other cluster
 #   guests: IDs, ranges or names, or conditions such as tags=web (list)
 #   exclude: guests that stay (list)
 #   target: nodes of the other cluster that may take them; by default all (list)
@@ -27,18 +27,18 @@
 #   target_vmid: new IDs, such as 100:1100,101:1101
 #   target_address: where the source reaches the target's nodes, such as new1:192.0.2.1
 #   backup_job: a backup job of the other cluster to add them to
-#   bwlimit: limit of each move, such as 100M
-#   delete (false): whether to delete the source after the guest has been verified
-#   parallel (2): how many guests to move at the same time
+#   bwlimit: limit of each migration, such as 100M
+#   delete (false): delete the source after the guest has been verified
+#   parallel (2): simultaneous migrations
 #   accept: IDs of findings to accept (list)
 #   move_timeout (0): how long to wait, such as 1h; 0 means no limit
 #   restart_timeout (3m): how long a container may take to shut down
-#   state (moved): abandoned only completes or undoes interrupted moves
-#   take_over (false): whether to resume at once although another run seems to be at work
-#   record: cluster or file, where work in progress is recorded
+#   state (moved): abandoned only completes or undoes interrupted migrations
+#   take_over (false): take the work over from another run at once
+#   record: where to record the work: cluster or file
 #   report: a file, .html, .md or .json
 #   pve_hosts (localhost): the inventory host that represents the source cluster
-- name: Move guests to another cluster
+- name: Migrate guests to another cluster
   hosts: >-
     {{ pve_hosts | default('localhost')
        if query('ansible.builtin.inventory_hostnames', [pve_hosts | default('localhost')] | flatten | join(',')) else 'localhost' }}
@@ -69,7 +69,7 @@
           report: ""
       register: variables
 
-    - name: Move the guests to the other cluster
+    - name: Migrate the guests to the other cluster
       pve.mobility.remote_migrate:
         target_cluster: "{{ variables.given.target_cluster }}"
         guests: "{{ variables.given.guests }}"
@@ -92,6 +92,6 @@
         timeout: "{{ variables.given.move_timeout }}"
       register: remote_migrate
 
-    - name: Show the result of the move
+    - name: Show the result of the migration
       ansible.builtin.debug:
         msg: "{{ remote_migrate.summary }}"

@@ -18,13 +18,12 @@
 #
 # Variables, with defaults in parentheses (lists can be separated by commas):
 #   guest: ID or name of the guest
-#   replicas: the nodes that should have its data, including the one that it is on (list). Without it, the
-#     jobs that the guest has.
+#   replicas: nodes for its data, including its own; by default those of its jobs (list)
 #   schedule (unchanged, or every 15 minutes): when the jobs run, as a calendar event such as hourly or 22:30
 #   rate (unchanged): limit in MB/s; 0 means no limit
 #   wait_for_sync (true): wait until each copy has all disks
-#   repair (false): repair jobs that fail; old volumes that are in their way are set aside
-#   discard: the ID or name of the guest, to let the repair delete those volumes instead (list)
+#   repair (false): repair failing jobs, and set old volumes aside
+#   discard: the guest's ID or name, to delete those volumes instead (list)
 #   sync_timeout (1h): how long to wait; 0 means no limit. The copies continue after that.
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Replicate a guest

@@ -2,7 +2,7 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
-# Check how old the copies of all guests are. Fails if there is a problem. Nothing is changed in the cluster.
+# Check the age of all replicas. Fails on problems. Read-only.
 #
 #   ansible-playbook pve.mobility.replication_audit
 #   ansible-playbook pve.mobility.replication_audit -e output=replication.json -e rules_file=replication.rules.yml
@@ -19,13 +19,12 @@
 #   guests (all): IDs, ranges or names, or conditions such as tags=web
 #   bytes (false): show how many bytes are at risk
 #   report: a file, .html, .md or .json
-#   output: JSON file for monitoring. It also remembers the duration of runs, for the trend.
-#   zfs_nodes (all nodes in the inventory): nodes to ask for the datasets of the copies, over SSH as root (list)
-#   offsite_hosts (the group pve_offsite, if it exists): inventory hosts with offsite copies, to include them, over SSH as
-#     root
-#   rules_file: file for Prometheus alert rules for prometheus-pve-exporter, with a limit for the schedule of each job
-#   pve_notify_url: webhook for a message about problems (Slack, Mattermost, Gotify, ntfy and others)
-#   pve_notify_fields: more fields for it, such as the topic of ntfy or the chat_id of Telegram (dictionary)
+#   output: JSON file for monitoring, which keeps run durations for the trend
+#   zfs_nodes (all nodes in the inventory): nodes to ask for replica datasets over SSH (list)
+#   offsite_hosts (the group pve_offsite, if it exists): hosts whose offsite copies are listed over SSH
+#   rules_file: file for prometheus-pve-exporter alerts, with a limit for each job
+#   pve_notify_url: webhook for notifications (Slack, Mattermost, Gotify, ntfy and others)
+#   pve_notify_fields: its extra fields, such as ntfy's topic or Telegram's chat_id (dictionary)
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Audit replication
   hosts: >-

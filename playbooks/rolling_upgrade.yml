@@ -11,53 +11,53 @@
 #
 # The nodes must be hosts in the inventory where Ansible is root.
 #
-# The token needs the feature upgrade. For pinned=stop add stop, and also ha if such a guest is under HA. For
-# target_storage add the feature of that name, sync to update replicas before a move, and proof for a proof that runs
+# The token needs the feature upgrade. With SSH, everyday is enough too. For pinned=stop add stop, and also ha if such a
+# guest is HA-managed. For
+# target_storage add the feature of that name, sync to update replicas before a migration, and proof for health checks
 # inside VMs. pinned=auto needs what pinned=stop does, eject and target_storage.
 #
 # Set the connection in PROXMOX_HOST, PROXMOX_USER, PROXMOX_TOKEN_ID, PROXMOX_TOKEN_SECRET and PROXMOX_CA_PATH, or
 # in the variables pve_api_host, pve_api_user, pve_api_token_id, pve_api_token_secret and pve_ca_path. Give several API
-# hosts in PVE_MOBILITY_HOSTS, because each node will restart.
+# hosts in PVE_MOBILITY_HOSTS, because each node will reboot.
 #
 # Variables, with defaults in parentheses (lists can be separated by commas):
 #   nodes (all): the nodes to upgrade (list)
-#   targets (all): the only nodes that guests may move to (list)
+#   targets (all): the only nodes that guests may migrate to (list)
 #   goal: the version of pve-manager to install, such as 9.2.11, or 9.2 for the newest of that release
-#   versions (those of the first node): a file with the versions of the hypervisor's packages, or newest
+#   versions (those of the first node): a package versions file, or newest
 #   save_versions: a file that gets the versions of this cluster
 #   major (false): upgrade nodes with Proxmox VE 8.4 to 9
-#   restart_only (false): restart the nodes, and install nothing
+#   restart_only (false): reboot the nodes, and install nothing
 #   auto (false): start without asking; required without a terminal
 #   state (upgraded): abandoned gives up an unfinished upgrade
-#   take_over (false): take the upgrade over from another run at once
-#   drop_safeguards: what an unfinished upgrade was started with and is to continue without, such as proof or after (list)
+#   take_over (false): take the work over from another run at once
+#   drop_safeguards: safeguards to resume without, such as proof or a hook (list)
 #   max_nodes (0): how many nodes this run upgrades; 0 for all
 #   start_until: start no node after this time of the cluster (05:30) or duration (4h)
 #   check_from (now): with --check, when the window begins (22:00)
 #   parallel_nodes (1): how many nodes may be away together, or auto
-#   policy: how guests move; its options, such as parallel, max_down, max_pause, bwlimit and target_storage, are also
-#     variables of their own, as in the module migrate (dictionary)
-#   keep_stopped (false): keep restarts from starting stopped guests that have onboot
-#   record: file keeps the record of the upgrade on this machine, not in the cluster
+#   policy: migration options as in the module migrate; each is also a variable (dictionary)
+#   keep_stopped (false): keep reboots from starting stopped guests that have onboot
+#   record: where to record the work: cluster or file
 #   folder: folder for the journals
-#   pinned (fail): what to do with running guests that cannot move as they are: fail, auto, stop or skip
+#   pinned (fail): for running guests that cannot migrate: fail, auto, stop or skip
 #   stay: guests that go down with their node instead of migrating, such as 301 or tags=k8s; the token needs what
 #     pinned=stop does (list)
-#   relax_ha_rules (false): disable an HA rule that keeps guests apart while there are too few nodes for them; the token
+#   relax_ha_rules (false): disable a negative affinity rule while it lacks nodes; the token
 #     needs the feature ha
-#   reboot (auto): when a node is restarted: auto, always or never
-#   homing (never): when guests move back: never, end or each
+#   reboot (auto): when a node reboots: auto, always or never
+#   homing (never): when guests migrate back: never, end or each
 #   accept: IDs of findings to accept
 #   accept_checks: checks of cluster_ready or of Ceph to accept, parts such as ports:bond0 or dkms:nvidia, or pve8to9:WORD
 #     for its lines with that word
-#   node_hosts: inventory host of each node, if it is not found by its name or address
-#   before, after: task files to run before and after the upgrade of each node
-#   before_drain: task file to run before the first guest leaves a node
-#   after_drain: task file to run when the guests of a node run again
+#   node_hosts: each node's inventory host, if neither name nor address matches
+#   before, after: hooks (task files) before and after the upgrade of each node
+#   before_drain: hook (task file) before the first guest leaves a node
+#   after_drain: hook (task file) when its guests run again
 #   plan_report: report file for the plan
 #   report: files for the final report, .html, .md or .json
-#   pve_notify_url: webhook for a message at the end (Slack, Mattermost, Gotify, ntfy and others)
-#   pve_notify_fields: more fields for it, such as the topic of ntfy or the chat_id of Telegram (dictionary)
+#   pve_notify_url: webhook for notifications (Slack, Mattermost, Gotify, ntfy and others)
+#   pve_notify_fields: its extra fields, such as ntfy's topic or Telegram's chat_id (dictionary)
 #   pve_hosts (localhost): inventory host that represents the cluster
 # You can also set the variables of the role.
 - name: Upgrade the nodes of a cluster

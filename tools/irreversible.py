@@ -35,8 +35,8 @@ STEPS = {
         what="Migrate a guest. That restarts a container, or a VM with ``mode: restart``, and Proxmox VE"
         " deletes the local disks on the source",
         by="migrate drain upgrade_step recover_node remote_migrate apply",
-        proof="No check blocks the move, unless you accept its finding or skip the checks. No other guest of the node"
-        " uses its local disks. A move to another cluster keeps its source.",
+        proof="No check blocks it, unless you accept its finding or skip the checks. No other guest of the node"
+        " uses its local disks. A cross-cluster migration keeps its source.",
         places=(
             "execution/move/start.py:send_migration migrate",
             "execution/move/start.py:ask_ha_manager migrate",
@@ -44,11 +44,11 @@ STEPS = {
         ),
     ),
     "cancel": Step(
-        what="Cancel a migration or the move of a disk",
+        what="Cancel a migration or a disk move",
         by="migrate drain upgrade_step move_disk apply node_maintenance",
         proof="It exceeds ``max_pause``, or its timeout with ``on_timeout: cancel``, or it hangs because its target is"
-        " offline, or it is live and its disks do not catch up, or other guests have died of such moves."
-        " ``follow`` cancels nothing, and the move of a disk is only cancelled by the run that started it.",
+        " offline, or it is live and its disks do not catch up, or other guests have died of such migrations."
+        " ``follow`` cancels nothing, and only the run that started a disk move cancels it.",
         places=(
             "execution/move/follow.py:_cancel_for_danger cancel",
             "execution/move/follow.py:_cancel_for_mirror cancel",
@@ -68,11 +68,11 @@ STEPS = {
     "shut-down-for-disk": Step(
         what="Shut down a guest to move its disks, or for a restart migration",
         by="move_disk drain_storage apply migrate drain upgrade_step",
-        proof="You have set ``allow_stop`` or chosen the restart, the move needs it, and no check blocks the move.",
+        proof="You have set ``allow_stop`` or chosen the restart, it is needed, and no check blocks it.",
         places=("execution/power/shutdown.py:_request stop",),
     ),
     "delete-moved-disk": Step(
-        what="Delete the source of a moved disk (``delete``, and when a storage is emptied)",
+        what="Delete the source of a moved disk (``delete``, and when a storage is drained)",
         by="move_disk drain_storage apply",
         proof="The volume is the guest's own, and no snapshot, linked clone, other disk or other guest uses it."
         " Proxmox VE deletes it after the copy, and only if the configuration is still the one that was checked.",
@@ -90,7 +90,7 @@ STEPS = {
         by="replication_job replication_policy recover_node remote_migrate apply",
         proof="If replicas remain declared, one of them has all disks, and its job works."
         " No job that a recovery holds is removed by a"
-        " declaration, and not the last copy in reach of a guest whose node is offline. A move to another cluster"
+        " declaration, and not the last copy in reach of a guest whose node is offline. A cross-cluster migration"
         " records the jobs first. No guest on the target uses the copy.",
         places=("execution/replication/writes.py:_send DELETE",),
     ),
@@ -102,7 +102,7 @@ STEPS = {
         places=("planning/replication/repair.py:commands destroy",),
     ),
     "restart": Step(
-        what="Restart a node",
+        what="Reboot a node",
         by="node_restart upgrade_step",
         proof="No guest runs there, by the API and by the processes of the node, except those that the node shuts down"
         " first with ``pinned=auto``. Without a shell, the account must not have a ``NoAccess`` that it can read.",
@@ -203,7 +203,7 @@ STEPS = {
         places=("execution/imports/importing.py:_remove DELETE delete=",),
     ),
     "switch-clusters": Step(
-        what="After a move to another cluster, stop the frozen source, and unlock and start the current copy",
+        what="After a cross-cluster migration, stop the frozen source, and unlock and start the current copy",
         by="remote_migrate",
         proof="The task logs show whether the guest was handed over, and nobody has unlocked or started the other"
         " copy.",
@@ -217,17 +217,17 @@ STEPS = {
         " from",
         by="remote_migrate",
         proof="It was not handed over, it is still locked and unchanged, and no later task has used its ID. Volumes"
-        " must be named in the log of this move.",
+        " must be named in the log of this migration.",
         places=("execution/remote/settle.py:_remove_remains cancel destroy",),
     ),
     "go-back": Step(
         what="Destroy a container in another cluster that does not start, and return to its source",
         by="remote_migrate",
-        proof="This run has followed its move, the start was refused, and no task has started it since.",
+        proof="This run has followed its migration, the start was refused, and no task has started it since.",
         places=("execution/remote/settle.py:_return_to_source destroy",),
     ),
     "delete-source": Step(
-        what="Destroy the source of a move to another cluster (``delete``)",
+        what="Destroy the source of a cross-cluster migration (``delete``)",
         by="remote_migrate",
         proof="The task log shows that each of its disks was copied. It is still locked, not protected, and was not"
         " used since. The guest in the target was not restored or replaced.",

@@ -86,8 +86,9 @@ def _playbook(file: Path, variables: list[Variable], shared: list[Variable]) -> 
     yield from (f"``{file.stem}``", "-" * (len(file.stem) + 4), "")
     for paragraph in re.split(r"\n{2,}", about):
         if paragraph.startswith("  "):
-            yield from (".. untried: the guides run these playbooks", "", ".. code-block:: bash", "")
-            yield from (*(f"  {line}" for line in paragraph.splitlines()), "")
+            # One example is enough here: the first that does more than check.
+            example = min(paragraph.splitlines(), key=lambda line: "--check" in line or "ansible-playbook" not in line)
+            yield from (".. untried: see guides", "", ".. code-block:: bash", "", f"  {example}", "")
         elif not paragraph.startswith("Set the connection"):
             yield from (*wrapped(paragraph.replace("\n", " ")), "")
     yield from _described([variable for variable in variables if variable not in shared])

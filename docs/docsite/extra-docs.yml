@@ -10,7 +10,7 @@ sections:
       - first_migration
       - first_drain
       - movable
-  - title: Move
+  - title: Migrate
     toctree:
       - disks
       - between_clusters

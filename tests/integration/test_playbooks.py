@@ -31,7 +31,7 @@ def nodes(lab: Lab) -> dict[int, str]:
 def test_guests_move_and_only_that_is_printed(lab: Lab) -> None:
     given = {"guests": "web,dns", "target": "pve3"}
     foretold = play("pve.mobility.migrate", lab, "--check", variables=given)
-    assert "100 web would move from pve1 to pve3" in foretold, foretold.text
+    assert "100 web would migrate from pve1 to pve3" in foretold, foretold.text
     outcome = play("pve.mobility.migrate", lab, variables=given)
     assert outcome.code == 0, outcome.text
     assert len(re.findall(r"^  (?:100 web|200 dns)  pve1 → pve3  done in ", outcome.text, re.MULTILINE)) == 2

@@ -3,22 +3,22 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 argument_specs:
   main:
-    short_description: Move all guests off a node before maintenance
+    short_description: Migrate all guests off a node before maintenance
     version_added: 1.0.0
     author: pve.mobility contributors (@pve-mobility)
     description:
-      - Shows where each guest of a node will go, moves the guests, and can then turn on HA maintenance mode. Guests
-        under HA are moved before that, so that they do not come back by themselves.
+      - Shows where each guest of a node will go, migrates the guests, and can then turn on HA maintenance mode. HA-managed
+        guests are migrated before that, so that they do not come back by themselves.
       - Run it again to resume after an interruption.
       - Set the connection in the environment, in variables such as C(pve_api_host), or in C(module_defaults) for
         the group C(pve.mobility.api).
     options:
       drain_node_name:
-        description: The node to empty.
+        description: The node to drain.
         type: str
         required: true
       drain_node_policy: &policy
-        description: How guests move, as O(pve.mobility.drain#module:policy). It counts instead of the single variables.
+        description: How guests migrate, as O(pve.mobility.drain#module:policy). It overrides the single variables.
         type: dict
         default: {}
       drain_node_to:
@@ -27,8 +27,8 @@ argument_specs:
         elements: str
         default: []
       drain_node_pinned:
-        description: What to do with running guests that cannot move. V(fail) fails before anything moves, V(stop) shuts
-          them down, V(skip) leaves them running. V(auto) moves them in any way that is safe, and shuts down the rest.
+        description: What to do with running guests that cannot migrate. V(fail) fails before anything migrates, V(stop) shuts
+          them down, V(skip) leaves them running. V(auto) migrates them in any way that is safe, and shuts down the rest.
         type: str
         choices: [fail, auto, stop, skip]
         default: fail
@@ -39,28 +39,28 @@ argument_specs:
         version_added: 1.5.0
       drain_node_relax_ha_rules:
         description: >-
-          If an HA rule keeps guests apart and leaves no node for one of them, let two of them share a node. The rule is
-          disabled and recorded as a debt, and is enabled again when the guests are apart.
+          If a negative affinity rule leaves no node for a guest, let two of its guests share one. The rule is
+          disabled, which is recorded, and is enabled again when the guests are apart.
         type: bool
         default: false
       drain_node_parallel:
-        description: Maximum number of simultaneous moves; 0 means no limit.
+        description: Maximum number of simultaneous migrations; 0 means no limit.
         type: int
         default: 4
       drain_node_parallel_target:
-        description: Maximum number of simultaneous moves to one node; 0 means no limit.
+        description: Maximum number of simultaneous migrations to one node; 0 means no limit.
         type: int
         default: 4
       drain_node_parallel_cluster:
-        description: Maximum number of simultaneous moves in the cluster; 0 means no limit.
+        description: Maximum number of simultaneous migrations in the cluster; 0 means no limit.
         type: int
         default: 0
       drain_node_stopped:
-        description: Whether to move stopped guests too.
+        description: Whether to migrate stopped guests too.
         type: bool
         default: true
       drain_node_order:
-        description: IDs of guests to move first.
+        description: IDs of guests to migrate first.
         type: list
         elements: int
         default: []
@@ -74,11 +74,11 @@ argument_specs:
         type: raw
         default: ""
       drain_node_bwlimit:
-        description: Limit of each move in KiB/s; 0 means only the limits of the cluster.
+        description: Limit of each migration in KiB/s; 0 means only the limits of the cluster.
         type: str
         default: "0"
       drain_node_accept:
-        description: IDs of findings that must not keep a guest from moving.
+        description: IDs of findings that must not keep a guest from migrating.
         type: list
         elements: str
         default: []
@@ -96,14 +96,14 @@ argument_specs:
         default: ""
       drain_node_before_drain:
         description:
-          - File of tasks to run before the first guest leaves C(pve_node). C(pve_guests) lists its guests with C(vmid),
+          - Hook (task file) to run before the first guest leaves C(pve_node). C(pve_guests) lists its guests with C(vmid),
             C(name), C(type), C(tags), C(node), C(target) and C(action), which is V(live), V(restart), V(offline),
             V(shutdown) or V(stay).
         type: str
         default: ""
       drain_node_after_drain:
         description:
-          - File of tasks to run when those guests run again, with the same variables, also if the drain has failed.
+          - Hook (task file) to run when those guests run again, with the same variables, also if the drain has failed.
           - Guests that do not run yet, or whose run was killed, are remembered in the cluster. The next run for the node
             catches up on them, so both files may run twice for a guest. Until then, a warning and the playbook C(status)
             name them.
@@ -115,7 +115,7 @@ argument_specs:
         default: ""
       drain_node_maintenance:
         description:
-          - Whether to turn on HA maintenance mode when the node is empty, so that the HA manager moves nothing back to
+          - Whether to turn on HA maintenance mode when the node is empty, so that the HA manager migrates nothing back to
             it. Uses the API from pve-manager 9.2.33 on. Older clusters require SSH access to O(drain_node_host).
         type: bool
         default: false
@@ -133,7 +133,7 @@ argument_specs:
         type: bool
         default: true
       drain_node_exclude: &exclude
-        description: Guests that are neither moved nor shut down, as a list or a selector.
+        description: Guests that are neither migrated nor shut down, as a list or a selector.
         type: raw
         default: []
       drain_node_max_down: &max_down
@@ -166,30 +166,30 @@ argument_specs:
     version_added: 1.0.0
     author: pve.mobility contributors (@pve-mobility)
     description:
-      - Turns off HA maintenance mode, and starts the guests that were shut down because they could not move. Also brings
-        back the guests that were moved, if you want.
+      - Turns off HA maintenance mode, and starts the guests that were shut down because they could not migrate. Also brings
+        back the guests that were migrated, if you want.
     options:
       drain_node_state:
-        description: V(returned) brings back the guests that were moved. V(restored) leaves them where they are.
+        description: V(returned) brings back the guests that were migrated. V(restored) leaves them where they are.
           V(abandoned) does too, and forgets the drain, even an interrupted one.
         type: str
         choices: [restored, returned, abandoned]
         default: restored
       drain_node_before_drain:
-        description: File of tasks to run before the first guest moves back, with the same variables as in the drain.
+        description: Hook (task file) to run before the first guest migrates back, with the same variables as in the drain.
         type: str
         default: ""
       drain_node_after_drain:
-        description: File of tasks to run for C(pve_guests), the guests that were started or moved back, and those that an
+        description: Hook (task file) to run for C(pve_guests), the guests that were started or migrated back, and those that an
           earlier run has left out.
         type: str
         default: ""
       drain_node_parallel:
-        description: How many guests to move back at the same time; 0 means no limit.
+        description: How many guests to migrate back at the same time; 0 means no limit.
         type: int
         default: 4
       drain_node_bwlimit:
-        description: Limit of each move in KiB/s; 0 means only the limits of the cluster.
+        description: Limit of each migration in KiB/s; 0 means only the limits of the cluster.
         type: str
         default: "0"
       drain_node_accept:

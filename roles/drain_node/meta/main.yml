@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 galaxy_info:
   author: pve.mobility contributors
-  description: Move all guests off a Proxmox VE node before maintenance
+  description: Migrate all guests off a Proxmox VE node before maintenance
   license: GPL-3.0-or-later
   min_ansible_version: "2.19"
   platforms:

@@ -12,7 +12,7 @@
   register: drain_node_due
   when: drain_node_after_drain != ''
 
-- name: Run your tasks for the guests that run again
+- name: Run the hook for the guests that run again
   ansible.builtin.include_tasks: hook.yml
   vars:
     drain_node_hook: after_drain

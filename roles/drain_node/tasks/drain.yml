@@ -28,7 +28,7 @@
   changed_when: false
   when: drain_node_maintenance | bool
 
-- name: Wait for moves in progress
+- name: Wait for migrations in progress
   pve.mobility.drain_hooks:
     step: wait
     node: "{{ drain_node_name }}"
@@ -66,7 +66,7 @@
     report: "{{ drain_node_report or omit }}"
   register: drain_node_foreseen
 
-- name: Empty the node between your tasks
+- name: Drain the node between the hooks
   block:
     - name: Remember the guests that will be affected
       ansible.builtin.include_tasks: owe.yml
@@ -80,7 +80,7 @@
         pve_guests: "{{ drain_node_foreseen.guests | default([]) }}"
       when: drain_node_before_drain != '' and pve_guests != []
 
-    - name: Empty the node
+    - name: Drain the node
       pve.mobility.drain: *drain
       register: drain_node_result
 

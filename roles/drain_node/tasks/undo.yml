@@ -36,9 +36,9 @@
     drain_node_own: "{{ drain_node_status.work | selectattr('title', 'match', '(?i)drain of ' ~ drain_node_name | regex_escape ~ '$') }}"
     drain_node_others: "{{ drain_node_status.work | rejectattr('kind', 'eq', 'drain') }}"
 
-- name: Start or move the guests between your tasks
+- name: Start or migrate the guests between the hooks
   block:
-    - name: Wait for moves in progress
+    - name: Wait for migrations in progress
       pve.mobility.drain_hooks:
         step: wait_back
         node: "{{ drain_node_name }}"
@@ -47,7 +47,7 @@
         journal: "{{ drain_node_journal or omit }}"
       when: drain_node_has_hooks and drain_node_state == 'returned'
 
-    - name: Find out which guests will move back
+    - name: Find out which guests will migrate back
       when: drain_node_has_hooks and drain_node_state == 'returned'
       check_mode: true
       changed_when: false

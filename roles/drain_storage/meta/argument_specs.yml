@@ -14,7 +14,7 @@ argument_specs:
         the group C(pve.mobility.api).
     options:
       drain_storage_storage:
-        description: The storage to empty.
+        description: The storage to drain.
         type: str
         required: true
       drain_storage_targets:
@@ -45,7 +45,7 @@ argument_specs:
         type: float
         default: 5
       drain_storage_allow_stop:
-        description: Whether to shut down running containers, move their volumes, and start them again.
+        description: Whether to shut down containers and VMs whose disks cannot move live, and start them again.
         type: bool
         default: false
       drain_storage_stop_timeout:

@@ -29,7 +29,7 @@
   ansible.builtin.debug:
     msg: "{{ lookup('ansible.builtin.template', 'plan.txt.j2').splitlines() }}"
 
-- name: Empty the storage
+- name: Drain the storage
   pve.mobility.drain_storage:
     storage: "{{ drain_storage_storage }}"
     targets: "{{ drain_storage_targets }}"

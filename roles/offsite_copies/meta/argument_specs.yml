@@ -9,7 +9,7 @@ argument_specs:
     description:
       - Makes C(pve-zsync) copy guests to another host on a schedule. It installs the package, exchanges SSH keys, creates
         the dataset and manages the jobs. Missing and failed copies are made at once.
-      - Run it on all nodes of the cluster, again after guests have moved or a node has failed. The jobs follow the guests.
+      - Run it on all nodes of the cluster, again after guests have migrated or a node has failed. The jobs follow the guests.
       - Set the connection to the API in the environment, in variables such as C(pve_api_host), or in C(module_defaults) for
         the group C(pve.mobility.api).
     options:

@@ -81,7 +81,7 @@
   failed_when: offsite_copies_jobs is failed and offsite_copies_jobs.steps is not defined
   when: offsite_copies_identity.node is defined
 
-- name: Note the jobs in the cluster, so that moves know of them
+- name: Note the jobs in the cluster, so that migrations know of them
   pve.mobility.offsite_note:
     name: "{{ offsite_copies_name }}"
     guests: "{{ dict(offsite_copies_nodes | zip(offsite_copies_results | map(attribute='vmids'))) }}"

@@ -62,7 +62,7 @@ argument_specs:
           per_replica:
             description:
               - Other settings for the jobs to some nodes. Leave out the node that the guests usually run on.
-              - A job keeps its settings when a move reverses it. So any job of the guest may have them.
+              - A job keeps its settings when a migration reverses it. So any job of the guest may have them.
             type: list
             elements: dict
             options:

@@ -7,10 +7,10 @@ argument_specs:
     version_added: 1.0.0
     author: pve.mobility contributors (@pve-mobility)
     description:
-      - Checks the cluster, plans the order of nodes and every move, shows the plan and asks. Then it empties, upgrades,
-        restarts and verifies one node after the other, or several at once. A node that is not proven healthy stays out of
+      - Checks the cluster, plans the order of nodes and every migration, shows the plan and asks. Then it drains, upgrades,
+        reboots and verifies one node after the other, or several at once. A node that is not proven healthy stays out of
         service. Run it again, on any controller, to resume.
-      - A node is restarted only when new software would not run otherwise, and never when a guest runs on it.
+      - A node is rebooted only when new software would not run otherwise, and never when a guest runs on it.
       - Packages are installed on the shell of the nodes, which are hosts of the inventory, as root. The connection to the API
         comes from the environment, or from C(module_defaults) of the group C(pve.mobility.api).
     options:
@@ -38,12 +38,12 @@ argument_specs:
         version_added: 1.1.0
       rolling_upgrade_major:
         description:
-          - Upgrade nodes with Proxmox VE 8.4 to 9. The checklist C(pve8to9) must find no failures on any of them. When a node is
-            empty, its package sources are switched to Debian 13. The old files stay there as C(*.bak).
+          - Upgrade nodes with Proxmox VE 8.4 to 9. The checklist C(pve8to9) must find no failures on any of them. When a
+            node is drained, its package sources are switched to Debian 13. The old files stay there as C(*.bak).
         type: bool
         default: false
       rolling_upgrade_restart_only:
-        description: Restart the nodes one after the other, whether they need it or not, and install nothing.
+        description: Reboot the nodes one after the other, whether they need it or not, and install nothing.
         type: bool
         default: false
       rolling_upgrade_auto:
@@ -61,7 +61,7 @@ argument_specs:
         default: false
       rolling_upgrade_drop_safeguards:
         description:
-          - An upgrade is only resumed with the files of tasks, V(proof), V(proof_by_tag), V(placement) and V(max_pause) that it had.
+          - An upgrade is only resumed with the hooks, V(proof), V(proof_by_tag), V(placement) and V(max_pause) that it had.
             Name those here that you want to continue without, such as V(after).
         type: list
         elements: str
@@ -91,7 +91,7 @@ argument_specs:
         type: str
         default: "1"
       rolling_upgrade_policy:
-        description: How guests move, as O(pve.mobility.drain#module:policy). It counts instead of the single variables.
+        description: How guests migrate, as O(pve.mobility.drain#module:policy). It overrides the single variables.
         type: dict
         default: {}
       rolling_upgrade_max_down:
@@ -99,7 +99,7 @@ argument_specs:
         type: dict
         default: {}
       rolling_upgrade_keep_stopped:
-        description: Keep the restart of a node from starting its stopped guests, by turning their C(onboot) off meanwhile.
+        description: Keep the reboot of a node from starting its stopped guests, by turning their C(onboot) off meanwhile.
         type: bool
         default: false
       rolling_upgrade_backup_timeout:
@@ -108,9 +108,9 @@ argument_specs:
         default: 4h
       rolling_upgrade_pinned:
         description:
-          - What to do with running guests that cannot move. V(fail) stops before anything is changed. V(stop) shuts them
+          - What to do with running guests that cannot migrate. V(fail) stops before anything is changed. V(stop) shuts them
             down while their node is upgraded. V(skip) does not upgrade their node.
-          - V(auto) moves them in any way that is safe and shorter. The others are only off while their node restarts.
+          - V(auto) migrates them in any way that is safe and shorter. The others are only down while their node reboots.
         type: str
         choices: [fail, auto, stop, skip]
         default: fail
@@ -121,8 +121,8 @@ argument_specs:
         version_added: 1.5.0
       rolling_upgrade_relax_ha_rules:
         description: >-
-          If an HA rule keeps guests apart and leaves no node for one of them, let two of them share a node. The rule is
-          disabled and recorded as a debt, and is enabled again when the guests are apart. That is after each round.
+          If a negative affinity rule leaves no node for a guest, let two of its guests share one. The rule is
+          disabled, which is recorded, and is enabled again when the guests are apart. That is after each round.
         type: bool
         default: false
       rolling_upgrade_homing:
@@ -146,19 +146,19 @@ argument_specs:
         elements: str
         default: []
       rolling_upgrade_stopped:
-        description: Whether to move stopped guests too.
+        description: Whether to migrate stopped guests too.
         type: bool
         default: false
       rolling_upgrade_parallel:
-        description: Maximum number of simultaneous moves from one node.
+        description: Maximum number of simultaneous migrations from one node.
         type: int
         default: 4
       rolling_upgrade_parallel_target:
-        description: Maximum number of simultaneous moves to one node.
+        description: Maximum number of simultaneous migrations to one node.
         type: int
         default: 4
       rolling_upgrade_parallel_cluster:
-        description: Maximum number of simultaneous moves in the cluster; 0 means no limit.
+        description: Maximum number of simultaneous migrations in the cluster; 0 means no limit.
         type: int
         default: 0
       rolling_upgrade_target_storage:
@@ -167,18 +167,18 @@ argument_specs:
         type: raw
         default: ""
       rolling_upgrade_bwlimit:
-        description: Limit of each move in KiB/s; 0 means only the limits of the cluster.
+        description: Limit of each migration in KiB/s; 0 means only the limits of the cluster.
         type: str
         default: "0"
       rolling_upgrade_max_pause:
-        description: Cancel a live move whose allowed pause exceeds this, such as V(2s), as a best effort; 0 means no limit.
+        description: Cancel a live migration whose allowed pause exceeds this, such as V(2s), as a best effort; 0 means no limit.
         type: str
         default: "0"
       rolling_upgrade_with_conntrack_state:
-        description: Move the firewall's connection tracking state with running VMs, as in M(pve.mobility.migrate).
+        description: Transfer the firewall's connection tracking state with running VMs, as in M(pve.mobility.migrate).
         type: bool
       rolling_upgrade_accept:
-        description: IDs of findings to accept, in the audit and for moves.
+        description: IDs of findings to accept, in the audit and for migrations.
         type: list
         elements: str
         default: []
@@ -208,14 +208,13 @@ argument_specs:
         default: {}
       rolling_upgrade_needs:
         description:
-          - What nodes need, as in M(pve.mobility.upgrade_plan), instead of asking them. A node with C(reboot=false) is not
-            restarted.
+          - What nodes need, as in M(pve.mobility.upgrade_plan), instead of asking them. A node with C(reboot=false) is not rebooted.
         type: dict
         default: {}
       rolling_upgrade_reboot:
         description:
-          - Whether a node is restarted. V(auto) restarts it if an update needs that, and otherwise moves its VMs if they run
-            an older QEMU. With V(never), no guest moves, and the report says what is not in effect.
+          - Whether a node is rebooted. V(auto) reboots it if an update needs that, and otherwise migrates its VMs if they run
+            an older QEMU. With V(never), no guest migrates, and the report says what is not in effect.
         type: str
         choices: [auto, always, never]
         default: auto
@@ -224,31 +223,31 @@ argument_specs:
         type: str
         default: find_needs.yml
       rolling_upgrade_install:
-        description: File of tasks that upgrades C(rolling_upgrade_node), instead of M(pve.mobility.node_packages).
+        description: Task file that upgrades C(rolling_upgrade_node), instead of M(pve.mobility.node_packages).
         type: str
         default: install.yml
       rolling_upgrade_restart:
-        description: Task file that restarts C(rolling_upgrade_node), instead of M(pve.mobility.node_restart).
+        description: Task file that reboots C(rolling_upgrade_node), instead of M(pve.mobility.node_restart).
         type: str
         default: ""
       rolling_upgrade_before:
-        description: File of tasks to run when C(rolling_upgrade_node) is drained, before it is upgraded. Guests that stay may still run.
+        description: Hook (task file) to run when C(rolling_upgrade_node) is drained, before it is upgraded. Guests that stay may still run.
         type: str
         default: ""
       rolling_upgrade_after:
-        description: File of tasks to run when C(rolling_upgrade_node) is back, before guests may return to it.
+        description: Hook (task file) to run when C(rolling_upgrade_node) is back, before guests may return to it.
         type: str
         default: ""
       rolling_upgrade_before_drain:
         description:
-          - File of tasks to run before the first guest leaves C(pve_node). C(pve_guests) lists its guests with C(vmid),
+          - Hook (task file) to run before the first guest leaves C(pve_node). C(pve_guests) lists its guests with C(vmid),
             C(name), C(type), C(tags), C(node), C(target) and C(action), which is V(live), V(restart), V(offline),
             V(shutdown) or V(stay).
-          - It also runs before guests move back to C(pve_node), and before its VMs move for a new QEMU.
+          - It also runs before guests migrate back to C(pve_node), and before its VMs migrate for a new QEMU.
         type: str
         default: ""
       rolling_upgrade_after_drain:
-        description: File of tasks to run when those guests run again, with the same variables, even after a failure.
+        description: Hook (task file) to run when those guests run again, with the same variables, even after a failure.
         type: str
         default: ""
       rolling_upgrade_stop_timeout:
@@ -260,7 +259,7 @@ argument_specs:
         type: str
         default: 30m
       rolling_upgrade_back_timeout:
-        description: Seconds to wait until a restarted node is back.
+        description: Seconds to wait until a rebooted node is back.
         type: str
         default: 20m
       rolling_upgrade_settle_timeout:

@@ -22,7 +22,7 @@
   register: rolling_upgrade_abandoned
   when: rolling_upgrade_state == 'abandoned'
 
-- name: Run your tasks for the guests that run again
+- name: Run the hook for the guests that run again
   ansible.builtin.include_tasks: own_tasks.yml
   vars:
     pve_tasks: "{{ rolling_upgrade_after_drain }}"

@@ -3,13 +3,13 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
 # Moves guests off rolling_upgrade_node for a new QEMU, or back to it.
-- name: Move guests between your tasks
+- name: Migrate guests between the hooks
   block:
     - name: Run your tasks before the first guest leaves
       ansible.builtin.include_tasks: upgrade_hook.yml
       vars: {rolling_upgrade_hook: before_drain}
       when: &given rolling_upgrade_hook in rolling_upgrade_run.hooks
-    - name: Move the guests
+    - name: Migrate the guests
       pve.mobility.upgrade_step: {step: move, began: "{{ rolling_upgrade_run.began }}"}
       delegate_to: "{{ rolling_upgrade_shell }}"
   always:

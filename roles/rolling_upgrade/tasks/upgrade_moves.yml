@@ -3,12 +3,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
 # The moves for rolling_upgrade_purpose, if there are tasks to run around them. Otherwise end_round and complete do them.
-- name: Plan the moves that empty no node
+- name: Plan the migrations that drain no node
   pve.mobility.upgrade_step: {step: plan_moves, purpose: "{{ rolling_upgrade_purpose }}"}
   delegate_to: "{{ rolling_upgrade_shell }}"
   register: rolling_upgrade_batches
 
-- name: Move the guests of one node after the other
+- name: Migrate the guests of one node after the other
   ansible.builtin.include_tasks: upgrade_batch.yml
   loop: "{{ rolling_upgrade_batches.steps }}"
   loop_control: {loop_var: rolling_upgrade_step, label: "{{ rolling_upgrade_node }}"}

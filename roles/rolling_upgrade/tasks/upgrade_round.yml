@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
 # The steps of the nodes that are away together. A node skips what it has done already, and all that follows a failure.
-- name: Empty the next nodes
+- name: Drain the next nodes
   pve.mobility.upgrade_step: {step: begin_round, began: "{{ rolling_upgrade_run.began }}"}
   delegate_to: "{{ rolling_upgrade_shell }}"
   register: rolling_upgrade_round
@@ -17,7 +17,7 @@
       when: &given rolling_upgrade_hook in rolling_upgrade_run.hooks
       loop: &steps "{{ rolling_upgrade_round.steps }}"
       loop_control: &step {loop_var: rolling_upgrade_step, label: "{{ rolling_upgrade_node }}"}
-    - name: Empty the nodes after your tasks
+    - name: Drain the nodes after the hooks
       pve.mobility.upgrade_step: {step: empty}
       delegate_to: "{{ rolling_upgrade_shell }}"
       when: "'before_drain' in rolling_upgrade_run.hooks"
@@ -44,11 +44,11 @@
     - name: Make sure again that the cluster can run without the nodes
       pve.mobility.upgrade_step: {step: allow_restarts}
       delegate_to: "{{ rolling_upgrade_shell }}"
-    - name: Restart the nodes that need it
+    - name: Reboot the nodes that need it
       pve.mobility.upgrade_step: {step: restart, node: "{{ item }}"}
       delegate_to: *node
       loop: *nodes
-    - name: Run your tasks that restart
+    - name: Run the hook that reboots
       ansible.builtin.include_tasks: upgrade_hook.yml
       vars: {rolling_upgrade_hook: restart}
       when: *given
@@ -78,7 +78,7 @@
       pve.mobility.upgrade_step: {step: end_round}
       delegate_to: "{{ rolling_upgrade_shell }}"
 
-- name: Move guests back after the round, between your tasks
+- name: Migrate guests back after the round, between the hooks
   ansible.builtin.include_tasks: upgrade_moves.yml
   vars: {rolling_upgrade_purpose: round}
   when: rolling_upgrade_round.steps != [] and rolling_upgrade_has_drain_hooks

@@ -25,7 +25,7 @@
   delegate_to: "{{ rolling_upgrade_shell }}"
   register: rolling_upgrade_planned
 
-- name: Run your tasks for the guests that an earlier run has moved
+- name: Run the hook for the guests that an earlier run has migrated
   ansible.builtin.include_tasks: upgrade_owed.yml
   when: &after_drain "'after_drain' in rolling_upgrade_run.hooks"
 
@@ -34,16 +34,16 @@
   loop: "{{ range(rolling_upgrade_planned.rounds) | list }}"
   loop_control: {loop_var: rolling_upgrade_number}
 
-- name: Renew the QEMU of VMs, and move guests back, between your tasks
+- name: Renew the QEMU of VMs, and migrate guests back, between the hooks
   ansible.builtin.include_tasks: upgrade_moves.yml
   loop: "{{ ['qemu', 'apart', 'homing', 'protection', 'placement'] if rolling_upgrade_has_drain_hooks else [] }}"
   loop_control: {loop_var: rolling_upgrade_purpose}
 
-- name: Run your tasks for the guests that are left
+- name: Run the hook for the guests that are left
   ansible.builtin.include_tasks: upgrade_owed.yml
   when: *after_drain
 
-- name: Renew the QEMU of VMs, and move guests back, after the last node
+- name: Renew the QEMU of VMs, and migrate guests back, after the last node
   pve.mobility.upgrade_step: {step: complete, began: "{{ rolling_upgrade_run.began }}"}
   delegate_to: "{{ rolling_upgrade_shell }}"
 

@@ -78,7 +78,7 @@ CLUSTER = Need("Sys.Audit", "/")
 NODES = Need("Sys.Audit", "/nodes")
 REPLICATE = Need("VM.Replicate", GUEST)
 """The privilege to write replication jobs. Releases before 9.0 do not have it."""
-_ADOPT = "moves started by other users or the HA manager are reported without their task, progress and cause"
+_ADOPT = "tasks of other users and HA lack progress and cause"
 _SIGHT = (
     SEE_ALL,
     CLUSTER,
@@ -89,7 +89,7 @@ _SIGHT = (
 )
 """The privileges to read all that a plan for moves depends on. With fewer, the plan would fit only on paper."""
 _SNAPSHOT = tuple(replace(need, lack=Lack.UNKNOWN) for need in _SIGHT)
-_TRIM = _optional_need("VM.GuestAgent.FileSystemMgmt", GUEST, "the VM is moved, but not trimmed")
+_TRIM = _optional_need("VM.GuestAgent.FileSystemMgmt", GUEST, "the VM is not trimmed")
 _EJECT = (
     Need("VM.Config.CDROM", GUEST),
     _optional_need("Sys.Audit", GUEST, "only a shell shows whether the VM has locked the tray"),
@@ -114,7 +114,7 @@ USES: tuple[Use, ...] = (
         SEE,
         _optional_need("Sys.Audit", "/nodes/{node}", _ADOPT),
     )),
-    Use("follow", "ha", "a guest is managed by HA", needs=(CLUSTER,)),
+    Use("follow", "ha", "a guest is HA-managed", needs=(CLUSTER,)),
     Use("follow", "task", "the task belongs to another user", needs=(Need("Sys.Audit", "/nodes/{node}"),)),
     Use("migrate", needs=(
         SEE,
@@ -122,14 +122,14 @@ USES: tuple[Use, ...] = (
         _optional_need("Sys.Audit", "/nodes/{node}", _ADOPT),
         _optional_need("Datastore.Audit", STORAGE, "a failure cannot report whether a disk was left behind"),
     )),
-    Use("migrate", "ha", "the guest is managed by HA", needs=(CLUSTER,)),
+    Use("migrate", "ha", "the guest is HA-managed", needs=(CLUSTER,)),
     Use("migrate", "target_storage", "with ``target_storage``", needs=(
         Need("VM.Config.Disk", GUEST),
         Need("Datastore.AllocateSpace", STORAGE),
     )),
     Use("migrate", "eject", "``eject`` ejects an ISO", needs=_EJECT),
-    Use("migrate", "restart", "a VM moves with ``mode: restart``", needs=(Need("VM.PowerMgmt", GUEST),)),
-    Use("migrate", "restart_ha", "such a VM is managed by HA", needs=(Need("Sys.Console", "/"),)),
+    Use("migrate", "restart", "restart migration of a VM", needs=(Need("VM.PowerMgmt", GUEST),)),
+    Use("migrate", "restart_ha", "such a VM is HA-managed", needs=(Need("Sys.Console", "/"),)),
     Use("migrate", "sync", "an existing replica is updated first (``sync_first``)", needs=(REPLICATE,)),
     Use("migrate", "proof", "``proof`` runs inside a VM", needs=(Need("VM.GuestAgent.Unrestricted", GUEST),)),
     Use("migrate", "trim", "with ``trim``", needs=(_TRIM,)),
@@ -143,7 +143,7 @@ USES: tuple[Use, ...] = (
         _optional_need("Sys.Audit", "/nodes/{node}", _ADOPT),
     )),
     Use("move_disk", "stop", "with ``allow_stop``", needs=(Need("VM.PowerMgmt", GUEST),)),
-    Use("move_disk", "ha", "the guest is managed by HA", needs=(
+    Use("move_disk", "ha", "the guest is HA-managed", needs=(
         _optional_need("Sys.Audit", "/", "it is unknown whether HA would migrate the guest at its start"),
     )),
     Use("move_disk", "mount_point", "a mount point gets another ID of its storage", needs=(
@@ -180,11 +180,11 @@ USES: tuple[Use, ...] = (
     Use("recover_node", needs=(
         *_SIGHT,
         Need("VM.PowerMgmt", GUESTS),
-        _optional_need("VM.GuestAgent.Audit", GUESTS, "the boot of VMs is not proven"),
+        _optional_need("VM.GuestAgent.Audit", GUESTS, "VMs get no health check"),
         _optional_need("VM.GuestAgent.Unrestricted", GUESTS, "``proof`` cannot run in VMs"),
     )),
     Use("recover_node", "replicas", "guests are replicated", needs=(REPLICATE,)),
-    Use("recover_node", "returned", "guests move home", needs=(Need("VM.Migrate", GUESTS),)),
+    Use("recover_node", "returned", "guests migrate home", needs=(Need("VM.Migrate", GUESTS),)),
     Use("import_vm", needs=(
         SEE_ALL,
         Need("VM.Allocate", GUESTS),
@@ -221,7 +221,7 @@ USES: tuple[Use, ...] = (
         Need("Datastore.AllocateSpace", STORAGE),
     )),
     Use("drain", "sync", "existing replicas are updated first (``sync_first``)", needs=(
-        _optional_need("VM.Replicate", GUEST, "guests move without it, and more data is copied"),
+        _optional_need("VM.Replicate", GUEST, "the migration copies more data"),
     )),
     Use("drain", "proof", "``proof`` runs inside a VM, also in an upgrade", needs=(
         Need("VM.GuestAgent.Unrestricted", GUEST),
@@ -232,7 +232,7 @@ USES: tuple[Use, ...] = (
         _optional_need("VM.GuestAgent.Audit", GUEST, "one that serves a storage is only known by name and cloud-init"),
     )),
     Use("drain", "stop", "``pinned`` shuts a guest down, or restarts a VM", needs=(Need("VM.PowerMgmt", GUEST),)),
-    Use("drain", "stop_ha", "such a guest is managed by HA", needs=(Need("Sys.Console", "/"),)),
+    Use("drain", "stop_ha", "such a guest is HA-managed", needs=(Need("Sys.Console", "/"),)),
     Use("drain", "relax", "``relax_ha_rules`` disables a rule, also in an upgrade", needs=(Need("Sys.Console", "/"),)),
     Use("remote_migrate", needs=_SIGHT),
     Use("drain_storage", needs=(
@@ -255,7 +255,7 @@ USES: tuple[Use, ...] = (
     Use("node_packages", needs=(CLUSTER,)),
     Use("node_packages_info", needs=(CLUSTER,)),
     Use("node_restart", needs=(SEE_ALL, _optional_need("Sys.Audit", "/", "it does not wait for running tasks"))),
-    Use("node_restart", "api", "restarting without a shell", needs=(Need("Sys.PowerMgmt", "/nodes/{node}"),)),
+    Use("node_restart", "api", "rebooting without a shell", needs=(Need("Sys.PowerMgmt", "/nodes/{node}"),)),
     Use("cluster_options", needs=(CLUSTER, Need("Sys.Modify", "/"))),
     Use("cluster_options", "network", "setting a network, which is checked first", needs=(
         Need("SDN.Audit", "/sdn/zones/localnetwork"),
