@@ -287,6 +287,7 @@ HARMLESS = {
         "checks/locks.py:stale_lock_remedy unlock",
         "checks/nodes.py:UNREPORTED restart",
         "checks/releases.py:_UPDATE install",
+        "plugin_utils/terminal/columns.py:_PROGRAM destroy",
         "execution/packages/boot_loader.py:require_boot_loader install",
         "execution/packages/checklist.py:REMOVE_SYSTEMD_BOOT install",
         "execution/packages/obstacles.py:missing_modules install",
