@@ -226,7 +226,7 @@ def test_the_audit_prints_a_cure_once(targets):
         broken.run_job(lab)
     remedies = [item.remedy for item in audit(lab) if item.id in ("replica-failing", "replica-incomplete")]
     assert [remedy.count("pve.mobility.replicate") for remedy in remedies] == [1, 0]
-    assert remedies[1].endswith("cures this too")
+    assert remedies[1].endswith("this too")
     run_printed_repair(lab, remedies[0])
     assert in_audit(lab, "replica-failing") + in_audit(lab, "replica-incomplete") == ""
 

@@ -155,7 +155,7 @@ def test_a_move_whose_source_died_after_the_handover():
     dies.handed_over(lab)
     with pytest.raises(TaskFailed) as failure:
         dies.migrate(lab, "pve2")
-    paste(lab, *re.search(r"Finish the move on (\w+): (.*)\.", failure.value.message).groups())
+    paste(lab, *re.search(r"Finish the migration on (\w+): (.*)\.", failure.value.message).groups())
     assert dies.migrate(lab, "pve3")["moved"]
 
 

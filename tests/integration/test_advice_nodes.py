@@ -63,7 +63,7 @@ def test_cards_that_9_may_rename():
     lab = single.start({"release": "8.4", "packages": {"libpve-common-perl": "8.3.8"}})
     note = single.packages(lab, "checked", major=True)["notes"][0]
     paste(lab, "pve2", printed(note, "pve-network-interface-pinning"))
-    assert "and restart the node" in note
+    assert "and reboot the node" in note
     paste(lab, "pve2", "reboot")
     lab.advance(400)
     assert "may rename" not in str(single.packages(lab, "checked", major=True)["notes"])

@@ -140,7 +140,7 @@ def test_a_node_is_back_when_everything_on_it_is() -> None:
 
 def test_what_is_missing_is_said_when_the_time_is_up() -> None:
     lab = start()
-    with pytest.raises(TimedOut, match=r"pve3 is not back after 30 s: pve3 has not restarted yet"):
+    with pytest.raises(TimedOut, match=r"pve3 is not back after 30 s: pve3 has not rebooted yet"):
         ready(lab, node="pve3", booted_after=int(lab.engine.now), timeout=30)
     assert "pve3 runs pve-manager 9.1.4, not 9.2.11" in problems(lab, node="pve3", version="9.2.11")["version"]
     lab.cluster.nodes["pve3"].daemon_up = False

@@ -60,7 +60,7 @@ def test_the_result_of_a_drain_lists_the_dead_apart_from_those_that_stayed(start
     assert [(row["restarted"], row["command"]) for row in casualties] == [
         (ha, "" if ha else f"qm start {row['vmid']}") for row in casualties
     ]
-    stayed = re.search(r"\. ([^.]*) did not move either", result["msg"])[1]
+    stayed = re.search(r"\. ([^.]*) did not migrate either", result["msg"])[1]
     assert not any(str(vmid) in stayed for vmid in moved(lab))
     assert "accept=live-moves-kill" in result["msg"]
     assert places(lab)[200] != "pve1", "a container is not moved live"
@@ -122,7 +122,7 @@ def test_a_vm_that_dies_later_and_is_restarted_by_ha_is_a_failure(start, module,
     victim = after_first_arrival(lab, crash, moves=3)
     result = task(lab, module, parallel=1, **options)
     vmid, node = victim
-    assert f"{vmid} web{vmid} died after its live move, and HA has restarted it on {node}" in result["msg"]
+    assert f"{vmid} web{vmid} died after its live migration, and HA has restarted it on {node}" in result["msg"]
     assert runs(lab, vmid)
 
 
@@ -161,7 +161,7 @@ def test_in_an_upgrade_a_new_qemu_kills_one_vm_on_each_of_two_nodes(start, ha):
     lab = cluster(start, ha, nodes)
     lab.cluster.faults.add(CRASH)
     done = job(lab, parallel=4, parallel_target=4).run()
-    assert "is the first to move to QEMU" in done.text and "has died" in done.error
+    assert "is the first to migrate to QEMU" in done.text and "has died" in done.error
     assert len(moved(lab)) == len(live_moves(lab)) == 2 and outdated(lab) == ["pve1"]
 
 
@@ -171,4 +171,4 @@ def test_only_the_first_move_of_an_upgrade_to_a_new_qemu_goes_alone(start):
     done = job(lab, parallel=4, parallel_target=4, to=["pve1", "pve3"], homing="never").succeed()
     first, second, third, *_rest = live_moves(lab)
     assert second.starttime >= first.endtime + 15 and third.starttime < second.endtime
-    assert done.text.count("is the first to move to QEMU") == 1
+    assert done.text.count("is the first to migrate to QEMU") == 1

@@ -402,7 +402,7 @@ def test_a_second_run_stops_even_if_it_cannot_see_the_record(lab: Lab, journal: 
     runs = (lambda: drain(lab, journal, parallel=1, record="file"), lambda: drain(lab, elsewhere))
     result, error = together(lab, *runs, apart=10.0)
     assert result["empty"] is True
-    assert isinstance(error, Conflict) and "Another run or user is also moving guests away from pve1" in error.message
+    assert isinstance(error, Conflict) and "Another run or user is also migrating guests away from pve1" in error.message
     assert sorted(row["id"] for row in moves(lab)) == sorted(str(vmid) for vmid in MOVED), "each guest moved once"
 
 
@@ -452,7 +452,7 @@ def test_problems_of_the_plan_keep_guests_from_returning(journal: Path) -> None:
     drain(lab, journal, pinned="stop")
     away = where(lab)
     for check in (True, False):
-        with pytest.raises(Blocked, match=r"no guest has the tag dsn.* No guest was moved back\.$") as error:
+        with pytest.raises(Blocked, match=r"no guest has the tag dsn.* No guest was migrated back\.$") as error:
             drain(lab, journal, back=True, check=check, max_down={"dsn": 1})
         details = error.value.details
         assert (details["changed"], [row["vmid"] for row in details["started"]]) == (True, [120])

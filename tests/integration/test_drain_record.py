@@ -183,7 +183,7 @@ def test_imports_avoid_a_node_that_is_being_emptied():
 def test_an_excluded_guest_stays_and_the_result_says_so(lab, journal):
     with pytest.raises(Invalid, match="exclude"):
         drain(lab, journal(), exclude=["1000"])
-    with pytest.raises(Invalid, match="HA manager would move 111"):
+    with pytest.raises(Invalid, match="HA manager would migrate 111"):
         drain(lab, journal(), node="pve2", exclude=["111"], maintenance=True)
     for changed in (True, False):
         result = drain(lab, journal(), exclude=["101", "gpu"], pinned="stop")
@@ -255,7 +255,7 @@ def test_a_guest_that_was_just_started_does_not_count_as_down(journal, pause_s):
 def test_a_return_fails_if_only_another_machine_knows_who_left(lab, journal):
     drain(lab, journal(), pinned="stop", record="file", to=["pve4"])
     lab.advance(15)
-    with pytest.raises(NotFound, match=r"No guest was moved back.* 100.* 101.* recently left pve1"):
+    with pytest.raises(NotFound, match=r"No guest was migrated back.* 100.* 101.* recently left pve1"):
         drain(lab, journal("second"), back=True)
     drain(lab, journal(), back=True)
     for node in ("pve1", "pve4"):
@@ -270,7 +270,7 @@ def test_a_drain_in_which_every_move_fails_ends_soon_and_names_the_guests(journa
         guests={100 + n: VM | {"name": "app", "memory": "1G"} for n in range(15)},
         faults=[{"task": "qmigrate", "phase": "memory", "effect": {"fail": "no luck"}}],
     )
-    with pytest.raises(TaskFailed, match=r"no luck.* app and 9 more did not move either. 0 of 15 guests") as error:
+    with pytest.raises(TaskFailed, match=r"no luck.* app and 9 more did not migrate either. 0 of 15 guests") as error:
         drain(lab, journal())
     assert (len(error.value.message) < 500, len(moves(lab))) == (True, 15 * 3)
     assert "pve1 is not empty. Run the drain again" in call(lab, "status", {}).result["lines"][-1]
@@ -282,6 +282,6 @@ def test_the_cause_of_a_refusal_is_printed_once(journal):
     with pytest.raises(Blocked, match="120 gpu, 121 gpu cannot leave pve1") as error:
         drain(lab, journal(), report=terminal, max_down={"dns": 0})
     output = " ".join([*lines, error.value.message])
-    assert [output.count(cause) for cause in ("is a device", "max_down allows")] == [1, 1]
+    assert [output.count(cause) for cause in ("hostpci0", "max_down allows")] == [1, 1]
     drain(lab, journal(), report=terminal, pinned="stop", check=True)
-    assert any(line.startswith("  120 gpu, 121 gpu  will be shut down: ") for line in lines)
+    assert [line.split()[0] for line in lines if "shutdown: " in line] == ["120", "121"]

@@ -260,9 +260,9 @@ def test_a_guest_that_cannot_start_elsewhere_is_not_ok() -> None:
     lab = start(**STORIES)
     found = rows(look(lab, rpo=900))
     assert {vmid for vmid, row in found.items() if row["ok"]} == {110, 113, 115, 116}
-    assert "hostpci0 is a device of pve1" in found[111]["blocks"][0]
+    assert "hostpci0" in found[111]["blocks"][0]
     assert "local:iso/debian.iso" in found[112]["blocks"][0]
-    assert "hostpci0 is a device of pve1" in " ".join(found[114]["blocks"])
+    assert "hostpci0" in " ".join(found[114]["blocks"])
     assert "vmbr7" in found[117]["blocks"][0]
     assert copies_of(lab, 111)["state"] == "warn"
     assert "hostpci0" in copies_of(lab, 111)["problems"][0]

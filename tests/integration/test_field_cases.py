@@ -156,7 +156,7 @@ def test_a_rule_that_keeps_two_vms_apart():
     lab = cases.kept_apart()
     refusal = fails(lab, "migrate", **MOVE)
     assert "vm:101 must not be on the same node" in refusal
-    assert "move the other resource first" in refusal
+    assert "migrate the other resource first" in refusal
     succeeds(lab, "migrate", **MOVE | {"guest": 101, "target": "pve3"})
     succeeds(lab, "migrate", **MOVE)
 

@@ -48,7 +48,7 @@ def test_a_return_neither_moves_nor_starts_strangers():
     assert run(lab, "drain", node="pve1", pinned="stop", placement=[LICENCE])["empty"]
     recreate(lab, 100)
     recreate(lab, 101)
-    assert "neither starts nor moves 101 vm101: it is another guest" in status(lab)
+    assert "neither starts nor migrates 101 vm101: it is another guest" in status(lab)
     assert str(run(lab, "drain", node="pve1", state="returned")["warnings"]).count("is another guest") == 2
     assert (recovery_case.running(lab), world.node_of(lab, 101)) == ([(102, "pve1")], "pve3")
     assert status(lab) == "No work is in progress."

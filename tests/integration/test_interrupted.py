@@ -79,10 +79,10 @@ def test_a_second_signal_does_not_cut_the_report_short(monkeypatch):
 
 def test_many_moves_are_counted() -> None:
     rows = [{"vmid": 100 + number, "name": "web", "state": "moving"} for number in range(7)]
-    assert sentence(rows).startswith("7 moves continue in the cluster: 100 web, 101 web, ")
+    assert sentence(rows).startswith("7 migrations continue in the cluster: 100 web, 101 web, ")
     assert "104 web and 2 more. " in sentence(rows)
     assert sentence([{"vmid": 100, "name": "", "state": "moving"}]).startswith("1 move continues in the cluster: 100. ")
-    assert sentence([]).startswith("Nothing is moving now. ")
+    assert sentence([]).startswith("No migration or disk move is running. ")
 
 
 def test_an_interruption_names_the_guests_that_stay_off() -> None:

@@ -48,7 +48,7 @@ def test_equal_failures_end_the_attempts_and_the_guest_runs_again(start, kind, v
     lab = cluster(start)
     failing(lab, kind)
     message = fails(lab, "node_maintenance", node="pve1", features=TOKEN)
-    assert f"has failed 3 times to move {vmid}" in message and NO_KEY in message
+    assert f"has failed 3 times to migrate {vmid}" in message and NO_KEY in message
     assert not in_maintenance(lab)
     made = attempts(lab, kind)
     lab.advance(300)
@@ -117,7 +117,7 @@ def test_an_upgrade_names_the_cause_and_leaves_the_container_running(start):
     lab = cluster(start, release="9.1")
     failing(lab, "vzmigrate")
     error = job(lab).run().error
-    assert "has failed 3 times to move 201 dns" in error and NO_KEY in error
+    assert "has failed 3 times to migrate 201 dns" in error and NO_KEY in error
     assert runs(lab, 201) and not in_maintenance(lab)
 
 

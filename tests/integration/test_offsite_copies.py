@@ -116,7 +116,7 @@ def test_a_site_comes_back_by_one_command(site: Site, tmp_path: Path) -> None:
     back = site.restore(guests="all", node="pve1", start="all", fence=str(fence))
     assert back.code == 0, back.text
     assert "fencing pve3" in back
-    assert "2 of 2 guests restored on pve1, 1 booted, 1 started without proof." in back
+    assert "2 of 2 guests restored on pve1, 1 booted, 1 started without a health check." in back
     assert site.lab.api("/nodes/pve1/lxc/200/status/current")["status"] == "running"
 
 

@@ -42,7 +42,7 @@ def left(lab):
 def test_a_vm_that_its_move_has_left_paused_is_resumed(module, options, ha):
     lab = alive({100: VM | {"ha": ha}}, faults=[NO_RESUME], ha={"settled": True})
     outcome = call(lab, module, options)
-    assert not outcome.failed and "stayed paused after its move to pve2, and was resumed" in str(outcome.result)
+    assert not outcome.failed and "stayed paused after its migration to pve2, and was resumed" in str(outcome.result)
     assert (state_of(lab), left(lab)) == (("pve2", "running"), [])
 
 
@@ -73,7 +73,7 @@ def test_status_still_names_it_while_the_source_with_the_log_is_off():
     execute(lab.cluster, lab.cluster.nodes["pve3"], ["poweroff"])
     lab.advance(120)
     (found,) = call(lab, "status", {}).result["left_behind"]
-    assert found["message"].endswith("is paused on pve2, perhaps since a move from a node that is now offline")
+    assert found["message"].endswith("is paused on pve2, perhaps since a migration from a node that is now offline")
 
 
 def test_a_vm_that_somebody_has_paused_stays_so():
@@ -185,7 +185,7 @@ def test_a_backup_of_a_vm_needs_its_fleecing_storage(kind, enabled, lost):
 
 
 @pytest.mark.parametrize(
-    ("machine", "remedy"), [("pc-q35-11.0", "set the machine version"), ("q35", "move it offline")]
+    ("machine", "remedy"), [("pc-q35-11.0", "set the machine version"), ("q35", "migrate it offline")]
 )
 def test_the_remedy_for_a_newer_machine_leaves_a_vm_that_starts(machine, remedy):
     lab = alive({100: VM | {"machine": machine}}, nodes={"pve1": {"release": "9.2"}, "pve2": {"release": "9.1"}})

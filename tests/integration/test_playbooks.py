@@ -44,7 +44,7 @@ def test_guests_move_and_only_that_is_printed(lab: Lab) -> None:
 def test_a_failure_is_one_sentence(lab: Lab) -> None:
     outcome = play("pve.mobility.migrate", lab, variables={"guest": "pinned", "target": "pve3"})
     assert outcome.code == 2
-    assert "fatal: [localhost]: FAILED! => 103 pinned cannot move from pve1 to pve3" in outcome, outcome.text
+    assert "fatal: [localhost]: FAILED! => 103 pinned cannot migrate from pve1 to pve3" in outcome, outcome.text
     assert "{" not in outcome.text.partition("FAILED! => ")[2].partition(" (storage-not-on-target)")[0]
 
 
@@ -92,7 +92,7 @@ def test_guests_leave_and_return_and_a_webhook_is_told(lab: Lab, tmp_path: Path)
         told = {"pve_notify_url": url, "pve_notify_fields": {"topic": "ops"}}
         gone = play("pve.mobility.evacuate_node", lab, "-v", variables={**given, **told})
         assert gone.code == 0, gone.text
-        text = f"OK: Cluster {lab.api('/cluster/status')[0]['name']}: pve2: 2 of 2 guests moved"
+        text = f"OK: Cluster {lab.api('/cluster/status')[0]['name']}: pve2: 2 of 2 guests migrated"
         assert got == [{"topic": "ops", "text": text, "message": text}]
         assert "secret-token" not in gone and "TASK [Read the variables]" in gone
         assert "pve2" not in nodes(lab).values()

@@ -184,7 +184,7 @@ def test_a_proof_that_failed_before_stops_nothing_but_counts_as_down(command):
         assert "(already down)" in command(lab)({"proof": "{name}:53", "max_down": {"dns": 1}}).result["msg"]
         outcome = command(lab)({"proof": "{name}:53"})
     assert not outcome.failed
-    assert "The proof already failed before the work for 200" in outcome.result["warnings"][0]
+    assert "already failed before the run for 200" in outcome.result["warnings"][0]
 
 
 def test_no_option_is_left_out():

@@ -106,8 +106,8 @@ def test_the_plan_is_the_same_hours_later(later):
 @pytest.mark.parametrize(
     ("fate", "options", "message"),
     [
-        ("power_off", {"powered_off": []}, "no proof that pve1 is off"),
-        ("cut_off", {"powered_off": []}, "no proof that pve1 is off"),
+        ("power_off", {"powered_off": []}, "not certain that pve1 is off"),
+        ("cut_off", {"powered_off": []}, "not certain that pve1 is off"),
         ("power_off", {"powered_off": ["true"]}, "set powered_off=pve1"),
         ("power_off", {"powered_off": ["pve1", "pve3"]}, "pve3 is not off: it is a member"),
         ("leave", {}, "pve1 is not off: 10.0.0.11 answers pings"),
@@ -424,7 +424,7 @@ def test_failback_is_announced_with_the_command_that_keeps_the_old_disks(later, 
         rule = {"rule": f"r{vmid}", "type": "node-affinity", "resources": f"vm:{vmid}", "nodes": nodes}
         lab.post("/cluster/ha/rules", rule)
     (line,) = (line for line in recover(kill(lab, seconds=20 + later))["lines"] if "failback" in line)
-    assert line.startswith("HA moves 100 web back")
+    assert line.startswith("HA migrates 100 web back")
     if obeyed:
         run_as_printed(lab, line.rpartition(": ")[2])
         assert "failback" not in str(recover(lab)["lines"])

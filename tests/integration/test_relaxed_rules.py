@@ -34,8 +34,8 @@ def test_the_refusal_names_the_option(lab):
     of_drain, of_upgrade = run(lab, "drain", node="pve1")["msg"], job(lab, pinned="fail").run().error
     for refusal in (of_drain, of_upgrade):
         assert "Set relax_ha_rules=true to disable the HA rule etcd" in refusal
-    assert "run this with state=returned to move the guests back and enable the rule again" in of_drain
-    assert "The upgrade moves the guests apart afterwards, and enables the rule again" in of_upgrade
+    assert "run this with state=returned to migrate the guests back and enable the rule again" in of_drain
+    assert "The upgrade migrates the guests apart afterwards, and enables the rule again" in of_upgrade
     assert (disabled(lab), places(lab)) == (False, HOME)
 
 
@@ -45,7 +45,7 @@ def test_a_drain_owes_the_rule_until_its_guests_are_apart(lab, state):
     partner = {"pve2": "101 etcd2", "pve3": "102 etcd3"}[move["target"]]
     assert (move["relaxes"], move["beside"], disabled(lab)) == (["etcd"], [partner], False)
     assert done(lab, **RELAX)["empty"] and disabled(lab)
-    assert "  HA rules that are disabled until their guests have moved: etcd" in run(lab, "status_info")["lines"]
+    assert "  HA rules that are disabled until their guests have migrated: etcd" in run(lab, "status_info")["lines"]
     assert "keeps the HA rule etcd disabled" in run(lab, "export_info")["msg"]
     assert not done(lab, **RELAX)["changed"]
     done(lab, node="pve1", state=state)

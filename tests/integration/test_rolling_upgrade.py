@@ -139,13 +139,13 @@ def test_shown_stopped_gone_on_with_and_reported(lab: Lab, tmp_path: Path) -> No
     shown = upgrade(lab, tmp_path, "--check")
     assert shown.code == 0, shown.text
     assert "Rolling upgrade of 2 nodes from 9.1.4" in shown
-    assert "120 gpu  will be shut down during the upgrade" in shown
+    assert any("120 gpu" in line and "shutdown: " in line for line in shown.text.splitlines())
     assert lab.writes() == [], "check mode sends no write"
     assert {path.name for path in tmp_path.iterdir()} == {"hosts"}, "and writes no file"
 
     crowded = upgrade(lab, tmp_path, rolling_upgrade_install=str(HOOKS / "crowded.yml"))
     assert crowded.code != 0
-    assert "pve1 cannot be restarted, because guests are running on it: 120 gpu." in crowded, crowded.text
+    assert "pve1 cannot reboot, because guests are running on it: 120 gpu." in crowded, crowded.text
     assert "pve1 stays out of service: HA maintenance mode stays on" in crowded
     assert "Run this again to resume it" in crowded
     assert versions(lab) == dict.fromkeys(CLUSTER["nodes"], "9.2.11")

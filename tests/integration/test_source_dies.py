@@ -182,7 +182,7 @@ def test_a_source_that_dies_after_the_handover_is_reported_with_a_remedy_that_wo
 def test_without_ha_the_guest_only_has_to_be_unlocked() -> None:
     lab = start(guest={"ha": False})
     handed_over(lab)
-    with pytest.raises(TaskFailed, match=r"Finish the move on pve2: qm unlock 130\.$"):
+    with pytest.raises(TaskFailed, match=r"Finish the migration on pve2: qm unlock 130\.$"):
         migrate(lab, "pve2")
     with pytest.raises(Locked, match="qm unlock 130"):
         migrate(lab, "pve2")

@@ -42,8 +42,8 @@ def run_as_printed(lab, sentence):
 @pytest.mark.parametrize(
     ("release", "warning"),
     [
-        ("9.2", "VMs that move to pve1 may have to be shut down to go back to pve2, pve3"),
-        ("9.3", "Guests that move to pve1 cannot go back to pve2, pve3 until they are upgraded"),
+        ("9.2", "VMs that migrate to pve1 may have to be shut down to go back to pve2, pve3"),
+        ("9.3", "Guests that migrate to pve1 cannot go back to pve2, pve3 until they are upgraded"),
     ],
 )
 def test_the_printed_command_works_and_later_windows_cope(start, release, warning):

@@ -63,7 +63,7 @@ def test_only_the_vms_move_that_an_earlier_installation_has_left_behind(start):
     lab = cluster(start, guests=GUESTS | {111: VM | {"running": {"qemu": "10.1.2"}}})
     homes = places(lab)
     assert "No node will be upgraded: 1 move" in job(lab, check=True).succeed().text
-    assert job(lab).succeed().report["answer"].startswith("Only guests moved in")
+    assert job(lab).succeed().report["answer"].startswith("Only guests migrated in")
     assert (old_vms(lab), [vmid for vmid in homes if homes[vmid] != places(lab)[vmid]]) == ([], [111])
 
 
@@ -95,11 +95,11 @@ def test_what_reboot_never_leaves_is_named_and_found_by_the_next_run(start):
     lab = cluster(start, **MICROCODE | {"updates": MICROCODE["updates"] | REVISION})
     done = job(lab, reboot="never").succeed()
     assert done.report["outstanding"] == [
-        "pve1 waits for a restart for intel-microcode.",
+        "pve1 needs a reboot for intel-microcode.",
         "100 web runs an older QEMU than pve1 has.",
     ]
     assert done.report["totals"]["moves"] == 0
-    assert "it waits for a restart for intel-microcode" in job(lab, reboot="never").succeed().text
+    assert "it needs a reboot for intel-microcode" in job(lab, reboot="never").succeed().text
     assert (job(lab).succeed().report["outstanding"], restarted(lab), old_vms(lab)) == ([], ["pve1"], [])
 
 
@@ -109,7 +109,7 @@ def test_services_with_old_code_are_named(start):
     assert done.report["outstanding"] == [
         "pve1 runs old code in the services pveproxy, ssh (systemctl restart pveproxy ssh)."
     ]
-    assert "pve2  It was not restarted. Without needrestart, it is unknown" in done.text
+    assert "pve2  It has not rebooted. Without needrestart, it is unknown" in done.text
     assert "pve1: It runs old code in the services pveproxy, ssh" in job(lab).succeed().text
 
 
@@ -131,7 +131,7 @@ def test_a_restart_that_shows_only_after_the_installation_strands_no_node(start)
     lab = cluster(start, updates={"libfoo": "2"})
     before, files = operator_state(lab), lab.cluster.nodes["pve1"].files
     done = job(lab, before=lambda _node: files.update({"/run/reboot-required": ""})).succeed()
-    assert (done.report["outstanding"], records(lab)) == (["pve1 waits for a restart for /run/reboot-required."], {})
+    assert (done.report["outstanding"], records(lab)) == (["pve1 needs a reboot for /run/reboot-required."], {})
     job(lab).succeed()
     assert (operator_state(lab), restarted(lab)) == (before, ["pve1"])
 

@@ -181,7 +181,7 @@ def test_a_storage_that_the_upgrade_has_lost_stops_it_until_it_is_accepted(start
 def test_the_plan_says_what_a_restart_does_to_locked_guests(start):
     lab = start(guests={101: OFF | {"lock": "suspended"}, 102: OFF | {"lock": "snapshot"}})
     text = job(lab, keep_stopped=False, nodes=["pve1"]).succeed().text
-    assert "101 desk  it is hibernated and has onboot, so the restart of pve1 will resume it" in text
+    assert "101 desk  it is hibernated and has onboot, so the reboot of pve1 will resume it" in text
     assert "To be started by onboot: 101 desk." in text
     assert operator_state(lab)["running"] == [101]
 
@@ -190,7 +190,7 @@ def test_the_plan_says_what_a_restart_does_to_locked_guests(start):
 def test_a_running_guest_with_a_lock_is_refused_because_it_cannot_be_shut_down(start, more):
     lab = start(guests={100: VM | {"name": "web", "lock": "snapshot"} | more})
     refused = job(lab).run()
-    assert "100 web cannot leave pve1: it has a snapshot lock, so it can neither move nor be shut down" in refused.error
+    assert "100 web cannot leave pve1: it has a snapshot lock, so it can neither migrate nor be shut down" in refused.error
     assert f"{'pct' if 'type' in more else 'qm'} unlock 100" in refused.text
     assert lab.gateway.log.writes == 0
 

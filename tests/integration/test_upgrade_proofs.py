@@ -24,7 +24,7 @@ def test_what_failed_before_is_reported_and_stops_nothing(start):
     for vmid in (100, 120):
         set_failing(lab, vmid, "serves")
     done = job(lab, policy=POLICY, nodes=["pve1"]).succeed()
-    assert "The proof already failed before the work for 100 web, 120 gpu." in done.text
+    assert "already failed before the run for 100 web, 120 gpu." in done.text
     assert "100 web, 120 gpu" in done.report["nodes"][0]["notes"][0]
 
 
@@ -33,7 +33,7 @@ def test_a_guest_on_any_node_that_stops_serving_stops_the_upgrade(start):
     before = operator_state(lab)
     failed = job(lab, policy=POLICY, before=lambda _node: set_failing(lab, 110, "serves")).run()
     for error in (failed.error, job(lab, policy=POLICY, drop_safeguards=["before"]).run().error):
-        assert "110 app passed the proof before and does not now" in error
+        assert "110 app passed the health check before and does not now" in error
     assert (outdated(lab), operator_state(lab)) == (["pve2"], before)
     assert "started with the safeguard proof, which this run lacks" in job(lab, check=True).run().error
     assert "110 app no longer passes" in job(lab, policy=POLICY, accept_checks=["guests"]).succeed().text

@@ -56,7 +56,7 @@ def test_versions_that_no_node_has_reported_are_unknown(start):
     assert "To be installed" not in job(lab, check=True, restart_only=True).succeed().text
 
 
-@pytest.mark.parametrize(("pinned", "word"), [("fail", "cannot be emptied"), ("skip", "skipped")])
+@pytest.mark.parametrize(("pinned", "word"), [("fail", "cannot be drained"), ("skip", "skipped")])
 def test_no_guest_of_a_node_that_is_left_out_moves(start, pinned, word):
     shown = job(start(), pinned=pinned, check=True).run()
     assert f" 1. pve1  {word}\n" in shown.text and "older QEMU" not in shown.text

@@ -93,12 +93,12 @@ def test_an_upgrade_and_its_report(start, tmp_path):
     before = operator_state(lab)
     shown = job(lab, check=True).succeed()
     assert "from 9.1.4 to 9.2.11" in shown.text
-    assert "To be shut down: 120 gpu. To be restarted to move: 200 dns." in shown.text
+    assert {row.guest for row in (*shown.planned.moves, *shown.planned.stays) if row.downtime} == {120, 200}
     assert lab.gateway.log.writes == 0
     done = job(lab).succeed()
     assert_finished(lab, before)
     assert done.report["title"] == "Rolling upgrade of 2 nodes from 9.1.4 to 9.2.11"
-    assert "Shut down: 120 gpu. Restarted to move: 200 dns. Without service: " in done.report["answer"]
+    assert "Shut down: 120 gpu. Restart migration: 200 dns. Downtime: " in done.report["answer"]
     done.report["nodes"][0]["kept_files"] = ["/etc/<b>.conf"]
     maintenance.write(str(tmp_path / "r.md"), done.report, done.result["journal"]["plan"])
     assert "| pve-manager | 9.1.4 | 9.2.11 | pve1, pve2 |" in (tmp_path / "r.md").read_text()
@@ -241,7 +241,7 @@ def test_no_restart_with_a_guest_or_without_quorum(start):
     lab = start()
     before = operator_state(lab)
     crowded = job(lab, before=lambda _node: lab.post("/nodes/pve1/qemu/120/status/start")).run()
-    assert "pve1 cannot be restarted, because guests are running on it: 120 gpu." in crowded.error
+    assert "pve1 cannot reboot, because guests are running on it: 120 gpu." in crowded.error
     alone = job(lab, before=lambda _node: lab.cluster.leave(lab.cluster.nodes["pve2"])).run()
     assert "would lose its quorum" in alone.error
     assert lab.cluster.nodes["pve1"].daemon_starts == 1
@@ -289,9 +289,9 @@ def test_users_may_stop_guests_on_other_nodes(start):
 def test_onboot_is_announced(start):
     lab = start()
     done = job(lab, keep_stopped=False).succeed()
-    assert "101 retired  it is stopped and has onboot, so the restart of pve1 will start it; to prevent" in done.text
+    assert "101 retired  it is stopped and has onboot, so the reboot of pve1 will start it; to prevent" in done.text
     assert 101 in operator_state(lab)["running"]
-    assert "101 retired was stopped and has onboot, so the restart starts it." in done.report["nodes"][0]["notes"]
+    assert "101 retired was stopped and has onboot, so the reboot starts it." in done.report["nodes"][0]["notes"]
 
 
 @pytest.mark.parametrize("lacking", [(), ("record", "node_restart.api")])

@@ -136,7 +136,7 @@ def test_own_tasks_that_pass_the_goal_stop_the_upgrade(start):
         steps.LabHost(lab.cluster, node).read("apt-get", "-y", "dist-upgrade")
 
     error = job(lab, goal="9.2", install=install).run().error
-    assert "have given pve1 Proxmox VE 9.3.1" in error and "pve1 stays out of service" in error
+    assert "has given pve1 Proxmox VE 9.3.1" in error and "pve1 stays out of service" in error
 
 
 @pytest.mark.parametrize("scene", ["upgrade-canary", "upgrade-second-node"])

@@ -75,7 +75,7 @@ def test_a_drain_on_9_3_needs_the_api_alone(tmp_path: Path, ssh: dict[str, str])
 
         foretold = evacuate(lab, tmp_path, own, controller, "--check", state="returned")
         assert foretold.code == 0, foretold.text
-        assert "Moving guests back: 2 guests → pve1" in foretold, "it will not be in maintenance mode by then"
+        assert "Migrating guests back: 2 guests → pve1" in foretold, "it will not be in maintenance mode by then"
         assert state(lab, "pve1") == "maintenance"
         back = evacuate(lab, tmp_path, own, controller, state="returned")
         assert back.code == 0, back.text

@@ -65,7 +65,7 @@ def test_moves_pauses_and_memory_are_recorded(lab: Lab) -> None:
         ["live migration"],
     )
     assert 0 < web.paused < 1
-    assert (dns.path, [pause.why for pause in dns.pauses]) == (["pve1", "pve3"], ["restarted for its move"])
+    assert (dns.path, [pause.why for pause in dns.pauses]) == (["pve1", "pve3"], ["restart migration"])
     assert 1 < dns.paused < 60
     before, after = record.memory["pve2"][0][1], record.memory["pve2"][-1][1]
     assert after - before == 2 * 2**30

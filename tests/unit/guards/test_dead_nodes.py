@@ -81,7 +81,7 @@ def recovery(powered_off=("pve1",), check=False, fencing="", **answers):
         ({"pve3": FAILS}, ("pve3", "pve1"), ""),
         ({"fencing": "planned"}, ("pve2", "pve1"), ""),
         ({"fencing": "planned", "powered_off": ("pve1", "pve4")}, ("pve2", "pve4"), "pve4 is not off"),
-        ({"powered_off": ()}, None, "no proof"),
+        ({"powered_off": ()}, None, "not certain"),
         ({"powered_off": (), "check": True}, ("pve2", "pve1"), ""),
     ],
 )

@@ -212,7 +212,7 @@ def test_a_later_ha_request_that_wins_is_told() -> None:
     recorded = Recorded("04d-ha-second-command-while-migrating.jsonl", moving(111, "pve1", "pve2", ha=True))
     _now, verdict = outcome(recorded)
     assert verdict.state is MoveState.FAILED
-    assert "moves it to pve3 instead" in verdict.why
+    assert "migrates it to pve3 instead" in verdict.why
 
 
 def test_an_ha_request_that_died_with_its_node_is_told_in_bounded_time() -> None:

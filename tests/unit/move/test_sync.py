@@ -137,7 +137,7 @@ def test_a_run_that_fails_is_told_with_its_cause_from_the_log() -> None:
         sync_replica(node, job(last_sync=100, fail_count=2), 600.0)
     assert "could not activate storage 'zp', zfs error: cannot import 'tank'" in error.value.message
     assert "ssh" not in error.value.message
-    assert "The guest was not moved" in error.value.message
+    assert "The guest was not migrated" in error.value.message
 
 
 def quiet(node: Node1, *jobs: ReplicationJob) -> None:
@@ -146,7 +146,7 @@ def quiet(node: Node1, *jobs: ReplicationJob) -> None:
 
 @pytest.mark.parametrize("wait", [quiet, lambda node, job: sync_replica(node, job, 60.0)])
 def test_a_run_without_end_does_not_hold_it_for_ever(wait: Callable[..., Any]) -> None:
-    with pytest.raises(TimedOut, match="the move was not started"):
+    with pytest.raises(TimedOut, match="the migration was not started"):
         wait(Node1({**OLD, "pid": 7}), job(last_sync=100, running=True))
 
 

@@ -108,7 +108,7 @@ def test_moving_guests_back_is_no_node() -> None:
         "",
         "Node Result",
         "pve1 done",
-        "guests moved back done",
+        "homing 2 done",
     ]
     nodes[1]["state"] = "open"
     made = work_report.of_nodes("Upgrade", nodes)

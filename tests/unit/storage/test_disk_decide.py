@@ -197,7 +197,7 @@ OFFLINE = [
     ("session", "disks", "options", "kind", "words"),
     [
         (cluster(), ("scsi7",), {}, NotFound, "has no disk scsi7. Did you mean"),
-        (cluster(), ("ide2",), {}, Invalid, "is a CD drive (it holds iso:iso/debian.iso)"),
+        (cluster(), ("ide2",), {}, Invalid, "is a CD-ROM drive (it holds iso:iso/debian.iso)"),
         (cluster(), ("scsi5",), {}, Invalid, "is not on a Proxmox VE storage"),
         (cluster(), ("scsi0",), {"storage": "cehp"}, NotFound, "Did you mean ceph?"),
         (cluster(), ("scsi1",), {"format": "qcow2"}, Unsupported, "does not support qcow2 (only raw)"),
