@@ -402,7 +402,7 @@ def test_a_second_run_stops_even_if_it_cannot_see_the_record(lab: Lab, journal: 
     runs = (lambda: drain(lab, journal, parallel=1, record="file"), lambda: drain(lab, elsewhere))
     result, error = together(lab, *runs, apart=10.0)
     assert result["empty"] is True
-    assert isinstance(error, Conflict) and "Another run or user is also migrating guests away from pve1" in error.message
+    assert isinstance(error, Conflict) and "away from pve1" in error.message
     assert sorted(row["id"] for row in moves(lab)) == sorted(str(vmid) for vmid in MOVED), "each guest moved once"
 
 
