@@ -69,7 +69,7 @@ def test_a_drain_and_its_return_run_them_and_catch_up(lab, tmp_path, noting, los
             "pve.mobility.evacuate_node", lab, variables=variables | {"after_drain": lose, "pve_notify_url": url}
         )
     assert lost.code != 0
-    assert "Your tasks for 'after_drain' failed for pve2, with the guests 110, 200" in messages[0]["text"], lost.text
+    assert "The hook 'after_drain' failed for pve2, with the guests 110, 200" in messages[0]["text"], lost.text
     assert noted(tmp_path) == ["before pve2 live restart"]
 
     variables |= {"state": "returned", "exclude": "110", "journal": str(tmp_path / "elsewhere/journal")}
@@ -91,7 +91,7 @@ def test_an_upgrade_reports_a_lost_connection_in_each_of_them(tmp_path, noting, 
     guests = {vmid: CLUSTER["guests"][vmid] for vmid in (102, 120)}
     with running_lab(CLUSTER | {"guests": guests}, speed=60.0) as lab:
         text = stopped(lab, before=lose, after_drain=lose)
-        assert "your tasks for 'before' failed: A host could not be reached" in text
+        assert "the hook 'before' failed: A host could not be reached" in text
         assert "after_drain has not run for pve1, with the guests 102 app, 120 gpu" in text
         assert noted(tmp_path) == ["before pve1 live shutdown"]
 
@@ -105,7 +105,7 @@ def test_an_upgrade_reports_a_lost_connection_in_each_of_them(tmp_path, noting, 
             inventory=write(tmp_path / "hosts", lab.info["control"], lab.info["nodes"]),
             environment=QUICK | {"ANSIBLE_CALLBACKS_ENABLED": "pve.mobility.unreachable"},
         )
-        assert "your tasks for 'after' failed: A host could not be reached" in own.text.partition("rescued: ")[2], (
+        assert "the hook 'after' failed: A host could not be reached" in own.text.partition("rescued: ")[2], (
             own.text
         )
         assert noted(tmp_path) == ["after pve1 live shutdown", "before pve1 shutdown"]
@@ -113,5 +113,5 @@ def test_an_upgrade_reports_a_lost_connection_in_each_of_them(tmp_path, noting, 
         (tmp_path / "nothing.yml").write_text("[]")
         text = stopped(lab, homing="end", after=str(tmp_path / "nothing.yml"), before_drain=lose)
         assert "1 of 1 node done" in text
-        assert "your tasks for 'before_drain' failed: A host could not be reached" in text
+        assert "the hook 'before_drain' failed: A host could not be reached" in text
         assert noted(tmp_path) == ["after pve1 shutdown", "after pve1 live"]

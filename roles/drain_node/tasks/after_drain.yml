@@ -19,7 +19,7 @@
     pve_guests: "{{ drain_node_due.guests }}"
   when: drain_node_due.guests | default([]) != []
 
-- name: Record that your tasks have run
+- name: Record that the hook has run
   pve.mobility.drain_hooks:
     step: "{{ 'abandon' if drain_node_gives_up | default(false) else 'settle' }}"
     guests: "{{ drain_node_due.guests | default([]) }}"

@@ -4,7 +4,7 @@
 #
 # Guests first, maintenance mode second: what the HA manager has been asked to move stays where it was sent, and what it
 # moves on its own comes back.
-- name: Load your tasks
+- name: Load the hooks
   pve.mobility.drain_hooks:
     step: load
     node: "{{ drain_node_name }}"
@@ -73,7 +73,7 @@
       vars: {drain_node_guests: "{{ drain_node_foreseen.guests }}"}
       when: drain_node_owes and drain_node_foreseen is not skipped
 
-    - name: Run your tasks before the first guest leaves
+    - name: Run the hook before the first guest leaves
       ansible.builtin.include_tasks: hook.yml
       vars:
         drain_node_hook: before_drain
@@ -111,7 +111,7 @@
               {{ drain_node_switched.msg | default(ansible_failed_result.msg | default('It failed')) }}
               {% if drain_node_switched.failure.switched is not defined %}Maintenance mode was switched off again.{% endif %}
   always:
-    - name: Run your tasks after the drain, also if it has failed
+    - name: Run the hook after the drain, also if it has failed
       ansible.builtin.include_tasks: after_drain.yml
       when: not ansible_check_mode
 

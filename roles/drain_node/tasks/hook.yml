@@ -3,9 +3,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
 # Runs the user's file of tasks drain_node_hook for pve_guests.
-- name: Run your tasks
+- name: Run the hook
   block:
-    - name: Run your tasks for {{ drain_node_name }}
+    - name: Run the hook for {{ drain_node_name }}
       ansible.builtin.include_tasks: own_tasks.yml
       vars:
         pve_tasks: "{{ lookup('ansible.builtin.vars', 'drain_node_' ~ drain_node_hook) }}"
@@ -14,6 +14,6 @@
     - name: Name the guests
       ansible.builtin.fail:
         msg: >-
-          Your tasks for '{{ drain_node_hook }}' failed for {{ drain_node_name }}, with the guests
+          The hook '{{ drain_node_hook }}' failed for {{ drain_node_name }}, with the guests
           {{ pve_guests | map(attribute='vmid') | join(', ') }}. See the output of the playbook, and run this again.
       register: drain_node_hook_failure

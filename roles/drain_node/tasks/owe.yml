@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
 # From here on, some run has to run after_drain for drain_node_guests.
-- name: Remember the guests for your tasks after the drain
+- name: Remember the guests for the hook after the drain
   pve.mobility.drain_hooks:
     step: add
     guests: "{{ drain_node_guests }}"

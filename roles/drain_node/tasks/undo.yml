@@ -1,7 +1,7 @@
 ---
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-- name: Load your tasks
+- name: Load the hooks
   pve.mobility.drain_hooks:
     step: load
     node: "{{ drain_node_name }}"
@@ -72,7 +72,7 @@
       vars: {drain_node_guests: "{{ drain_node_foreseen.guests }}"}
       when: drain_node_owes and drain_node_foreseen is not skipped
 
-    - name: Run your tasks before the first guest leaves
+    - name: Run the hook before the first guest leaves
       ansible.builtin.include_tasks: hook.yml
       vars:
         drain_node_hook: before_drain
@@ -88,7 +88,7 @@
       vars: {drain_node_guests: "{{ drain_node_result.guests }}"}
       when: drain_node_owes
   always:
-    - name: Run your tasks after the drain, also if it has failed
+    - name: Run the hook after the drain, also if it has failed
       ansible.builtin.include_tasks: after_drain.yml
       vars: {drain_node_gives_up: "{{ drain_node_state == 'abandoned' and drain_node_result is not failed }}"}
       when: not ansible_check_mode

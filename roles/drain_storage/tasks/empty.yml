@@ -71,7 +71,7 @@
     that: >-
       drain_storage_result.empty
       or (drain_storage_result.stays != [] and drain_storage_left == [] and drain_storage_result.unseen == {})
-    fail_msg: "{{ drain_storage_plan.storage }} could not be emptied. Follow the remedies above, and run this again."
+    fail_msg: "{{ drain_storage_plan.storage }} could not be drained. Follow the remedies above, and run this again."
     quiet: true
   vars:
     drain_storage_left: "{{ drain_storage_result.stays | rejectattr('guest', 'in', drain_storage_plan.excluded) }}"

@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
 # Runs the user's file of tasks rolling_upgrade_hook for rolling_upgrade_node.
-- name: Check that it is the turn of your tasks
+- name: Check that it is the turn of the hook
   pve.mobility.upgrade_step:
     step: allow_hook
     node: "{{ rolling_upgrade_node }}"
@@ -12,17 +12,17 @@
   delegate_to: "{{ rolling_upgrade_host }}"
   register: rolling_upgrade_turn
 
-- name: Run your tasks
+- name: Run the hook
   when: rolling_upgrade_turn.due
   block:
-    - name: Run your tasks for {{ rolling_upgrade_node }}
+    - name: Run the hook for {{ rolling_upgrade_node }}
       ansible.builtin.include_tasks: "own_tasks.yml"
       vars:
         pve_tasks: "{{ lookup('ansible.builtin.vars', 'rolling_upgrade_' ~ rolling_upgrade_hook) }}"
         pve_node: "{{ rolling_upgrade_node }}"
         pve_guests: "{{ rolling_upgrade_turn.guests | default([]) }}"
 
-    - name: Record that your tasks have run
+    - name: Record that the hook has run
       pve.mobility.upgrade_step: {step: end_hook, node: "{{ rolling_upgrade_node }}"}
       when: rolling_upgrade_hook == 'after_drain'
 
@@ -32,7 +32,7 @@
       register: rolling_upgrade_switched
       when: rolling_upgrade_hook == 'install' and rolling_upgrade_leaps
 
-    - name: Install Proxmox VE 9 with your tasks
+    - name: Install Proxmox VE 9 with the hook
       ansible.builtin.include_tasks: own_tasks.yml
       vars: {pve_tasks: "{{ rolling_upgrade_install }}"}
       when: rolling_upgrade_switched.due | default(false)

@@ -11,7 +11,7 @@
 - name: Upgrade them
   when: rolling_upgrade_round.steps != []
   block:
-    - name: Run your tasks before the first guest leaves
+    - name: Run the hook before the first guest leaves
       ansible.builtin.include_tasks: upgrade_hook.yml
       vars: {rolling_upgrade_hook: before_drain}
       when: &given rolling_upgrade_hook in rolling_upgrade_run.hooks
@@ -21,7 +21,7 @@
       pve.mobility.upgrade_step: {step: empty}
       delegate_to: "{{ rolling_upgrade_shell }}"
       when: "'before_drain' in rolling_upgrade_run.hooks"
-    - name: Run your tasks before the upgrade
+    - name: Run the hook before the upgrade
       ansible.builtin.include_tasks: upgrade_hook.yml
       vars: {rolling_upgrade_hook: before}
       when: *given
@@ -31,7 +31,7 @@
       pve.mobility.upgrade_step: {step: start_installation, node: "{{ item }}"}
       delegate_to: &node "{{ rolling_upgrade_inventory.hosts[item] | default(item) }}"
       loop: &nodes "{{ rolling_upgrade_round.steps | map(attribute='node') }}"
-    - name: Run your tasks that install
+    - name: Run the hook that installs
       ansible.builtin.include_tasks: upgrade_hook.yml
       vars: {rolling_upgrade_hook: install}
       when: *given
@@ -58,17 +58,17 @@
       pve.mobility.upgrade_step: {step: wait, node: "{{ item }}"}
       delegate_to: *node
       loop: *nodes
-    - name: Run your tasks after the upgrade
+    - name: Run the hook after the upgrade
       ansible.builtin.include_tasks: upgrade_hook.yml
       vars: {rolling_upgrade_hook: after}
       when: *given
       loop: *steps
       loop_control: *step
-    - name: Let the guests run again before your tasks
+    - name: Let the guests run again before the hook
       pve.mobility.upgrade_step: {step: release}
       delegate_to: "{{ rolling_upgrade_shell }}"
       when: "'after_drain' in rolling_upgrade_run.hooks"
-    - name: Run your tasks after the guests run again
+    - name: Run the hook after the guests run again
       ansible.builtin.include_tasks: upgrade_hook.yml
       vars: {rolling_upgrade_hook: after_drain}
       when: *given
