@@ -12,7 +12,7 @@ bugfixes:
   - drain, rolling_upgrade - a guest that serves a storage was shut down together with its clients, and started together with them.
   - drain, migrate, rolling_upgrade - ``max_down`` counted a VM as up before it had booted. A guest agent that answered before the
     shutdown now has to answer again.
-  - drain - a guest that did not start kept the others from returning, and under HA the cause was not named.
+  - drain - a guest that did not start kept the others from returning, and for an HA-managed one the cause was not named.
   - drain, rolling_upgrade - an ejected ISO is back in its drive before the VM boots at home.
   - rolling_upgrade - the shutdown of a router or of the controller left the guests of a node off. With ``pinned=auto``, the node now
     shuts its guests down and reboots as one step.

@@ -123,8 +123,8 @@ empty:
 planned:
   description:
     - The planned moves, in order. C(bytes) is the maximum space needed on the target. C(after) are guests with linked
-      clones of these disks, which move first. C(disks) is empty for a container that only has to be started, because an
-      interrupted run has left it off.
+      clones of these disks, which move first. C(disks) is empty for a guest that only has to be started, because an
+      interrupted run has left it off. C(stop) is whether the guest is shut down for the move.
   returned: success
   type: list
   elements: dict

@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 import gc
+import os
 import warnings
 from collections import deque
 from importlib import import_module
@@ -13,6 +14,8 @@ from ansible.plugins import loader
 
 from tools.area import TREE
 
+# Plugins read this when they are loaded. No sentence that a test looks for is wrapped then.
+os.environ["COLUMNS"] = "2000"
 loader.init_plugin_loader()
 # Each playbook does this again.
 warnings.filterwarnings("ignore", "AnsibleCollectionFinder has already been configured")

@@ -35,8 +35,7 @@ def follow(lab, node, message, beginning):
 
 
 @pytest.mark.parametrize("remedy", ["remove", "accept"])
-@pytest.mark.parametrize("own_installation", [False, True])
-def test_a_new_failure_of_the_checklist_stops_the_node_before_its_restart(start, remedy, own_installation):
+def test_a_new_failure_of_the_checklist_stops_the_node_before_its_restart(start, remedy):
     lab = eights(start, **ON_ZFS)
     node = lab.cluster.nodes["pve1"]
 
@@ -46,8 +45,7 @@ def test_a_new_failure_of_the_checklist_stops_the_node_before_its_restart(start,
         LabHost(lab.cluster, name).run(("apt-get", "update"), ("apt-get", "-y", "dist-upgrade"))
 
     # A hook could remove the package, so the upgrade starts.
-    hooks = {"install": install} if own_installation else {"before": lambda _node: None}
-    variables = {"major": True, "nodes": ["pve1"], **hooks}
+    variables = {"major": True, "nodes": ["pve1"], "install": install}
     booted = node.boot_time
     for attempt in range(2):
         stopped = Job(lab, **variables).run()
@@ -63,9 +61,9 @@ def test_a_new_failure_of_the_checklist_stops_the_node_before_its_restart(start,
     assert "missing reboot" not in done.text
 
 
-def test_without_a_hook_that_failure_is_foreseen(start):
+def test_with_our_installation_that_failure_is_foreseen(start):
     lab = eights(start, **ON_ZFS)
-    error = Job(lab, major=True, nodes=["pve1"]).run().error
+    error = Job(lab, major=True, nodes=["pve1"], before=lambda _node: None).run().error
     assert "accept_checks=pve8to9:systemd-boot." in error and lab.cluster.guest(100).node == "pve1"
     Job(lab, major=True, nodes=["pve1"], accept_checks=["pve8to9:systemd-boot"]).succeed()
     assert lab.cluster.nodes["pve1"].release >= (9, 0)

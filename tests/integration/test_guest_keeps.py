@@ -45,6 +45,15 @@ def upgrade(lab, **variables):
         return Job(lab, **variables).run()
 
 
+def test_two_private_networks_are_not_joined():
+    other = {"node": "pve2"}
+    guests = {100: FIREWALL, 101: APP, 120: FIREWALL | other | {"name": "fw2"}, 121: APP | other | {"name": "app2"}}
+    lab = start(guests | {130: {"node": "pve3", "memory": "32G"}})
+    assert "network-joined" in fails(lab, "drain", node="pve1", to=["pve2"])
+    succeeds(lab, "drain", node="pve1")
+    assert nodes(lab) == ["pve3", "pve3", "pve2", "pve2", "pve3"]
+
+
 def ids(result):
     return {row["id"] for row in result["findings"]}
 

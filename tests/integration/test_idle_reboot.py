@@ -25,7 +25,8 @@ def cluster(nas=NAS):
         102: {"node": "pve2", "name": "files", "disk": "tank:40G", "running": False},
     }
     storages = {"nas": nas, "tank": {"type": "zfspool", "pool": "tank", "size": "1T"}}
-    defaults = {"release": 9.1, "upgrade": 9.2}
+    network = {"eno1": {}, "vmbr0": {"ports": "eno1", "address": "10.0.0.1<n>/24"}}
+    defaults = {"release": 9.1, "upgrade": 9.2, "network": network | {"eno2": {"address": "10.0.30.1<n>/24"}}}
     nodes = ["pve1", "pve2", "pve3"]
     lab = Lab.from_dict({"node_defaults": defaults, "nodes": nodes, "storages": storages, "guests": guests})
     lab.advance(30)
@@ -103,8 +104,9 @@ def test_a_migration_needs_its_target(target, idle):
     assert is_idle(lab) is idle
 
 
-def test_all_tasks_may_need_a_node_that_serves_a_storage():
-    lab = cluster(NAS | {"server": "pve1.example.org"})
+@pytest.mark.parametrize("server", ["pve1.example.org", "10.0.30.11"])
+def test_all_tasks_may_need_a_node_that_serves_a_storage(server):
+    lab = cluster(NAS | {"server": server})
     begin(lab, "pve2", "qmrestore", "300")
     assert not is_idle(lab)
 

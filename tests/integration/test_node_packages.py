@@ -95,6 +95,7 @@ def test_a_new_release_of_ceph_is_warned_of():
     lab = start({"updates": {"ceph": "20.2.4-pve1"}}, ceph={})
     assert [row["check"] for row in packages(lab, "checked")["obstacles"]] == ["OSD_UPGRADE_FINISHED"]
     assert packages(lab, "checked", reboot="never")["obstacles"] == []
+    assert packages(start({"updates": {"ceph": "20.2.4-pve1"}}), "checked")["obstacles"] == [], "only a client"
 
 
 def test_sources_that_were_switched_by_hand_get_the_checks_for_9():

@@ -105,9 +105,7 @@ def test_an_upgrade_reports_a_lost_connection_in_each_of_them(tmp_path, noting, 
             inventory=write(tmp_path / "hosts", lab.info["control"], lab.info["nodes"]),
             environment=QUICK | {"ANSIBLE_CALLBACKS_ENABLED": "pve.mobility.unreachable"},
         )
-        assert "the hook 'after' failed: A host could not be reached" in own.text.partition("rescued: ")[2], (
-            own.text
-        )
+        assert "the hook 'after' failed: A host could not be reached" in own.text.partition("rescued: ")[2], own.text
         assert noted(tmp_path) == ["after pve1 live shutdown", "before pve1 shutdown"]
 
         (tmp_path / "nothing.yml").write_text("[]")

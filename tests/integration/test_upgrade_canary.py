@@ -52,7 +52,9 @@ def test_the_printed_command_works_and_later_windows_cope(start, release, warnin
     empty, first, command = job(lab, max_nodes=1, order=["pve1", "pve2"]).succeed().report["canary"]
     assert empty == "No VM tests the new versions on pve1 yet."
     assert first.startswith(warning)
-    assert command.startswith("To move 100 web and 110 app there (live): "), "its own first, and none that cannot move"
+    assert command.startswith("To migrate 100 web and 110 app there (live): "), (
+        "its own first, and none that cannot move"
+    )
     run_as_printed(lab, command)
     assert (places(lab)[100], places(lab)[110]) == ("pve1", "pve1")
 
@@ -65,7 +67,7 @@ def test_the_printed_command_works_and_later_windows_cope(start, release, warnin
 def test_an_update_of_the_kernel_alone_leaves_the_way_back_open(start):
     lab = cluster(start, {200: GUESTS[200]}, updates={"proxmox-kernel-7.0.3-1-pve-signed": "7.0.3-1"})
     _empty, command = job(lab, max_nodes=1).succeed().report["canary"]
-    assert command.startswith("To move 200 dns there (which restarts it): ")
+    assert command.startswith("To migrate 200 dns there (which restarts it): ")
     run_as_printed(lab, command)
 
 

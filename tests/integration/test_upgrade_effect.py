@@ -62,7 +62,7 @@ def test_a_vm_returns_to_the_only_node_with_the_new_qemu(start):
 def test_only_the_vms_move_that_an_earlier_installation_has_left_behind(start):
     lab = cluster(start, guests=GUESTS | {111: VM | {"running": {"qemu": "10.1.2"}}})
     homes = places(lab)
-    assert "No node will be upgraded: 1 move" in job(lab, check=True).succeed().text
+    assert "No node will be upgraded: 1 migration" in job(lab, check=True).succeed().text
     assert job(lab).succeed().report["answer"].startswith("Only guests migrated in")
     assert (old_vms(lab), [vmid for vmid in homes if homes[vmid] != places(lab)[vmid]]) == ([], [111])
 
@@ -86,7 +86,7 @@ def test_a_vm_that_ha_would_bring_back_is_named(start):
 )
 def test_a_node_restarts_once_and_the_plan_says_why(start, node, reason):
     lab = cluster(start, **node)
-    assert f"pve1 restarts for {reason}\n" in job(lab).succeed().text
+    assert f"pve1 reboots for {reason}\n" in job(lab).succeed().text
     assert "No node will be upgraded" in job(lab).succeed().text
     assert restarted(lab) == ["pve1"]
 

@@ -25,6 +25,7 @@ from ..model.verdicts.local_networks import (
 from .finding import Finding, Kind, Severity
 
 SPLIT = Kind("network-split", Severity.BLOCK, "migrate them together to one node, or connect the network between nodes")
+JOINED = Kind("network-joined", Severity.BLOCK, "give each of these networks a bridge or VLAN tag of its own")
 UPLINK = Kind("uplink-lost", Severity.BLOCK)
 _HIDDEN_PORTS = "the bridge may have ports that Proxmox VE does not list"
 
@@ -40,11 +41,16 @@ def check_peers(
 ) -> Iterator[Finding]:
     """Report the guests that this one reaches over a network of its node, and that will not be on the target.
 
+    Also report those of another such network that it would join there.
+
     :param arriving: more guests that will be there.
     """
     if not local_nics(state, guest):
         return
-    for link in LocalNetworks.of(state, others.homes).links(guest):
+    networks = LocalNetworks.of(state, others.homes)
+    for link in networks.links(guest):
+        if link.is_needed:
+            yield from _check_strangers(guest, link.nic, target, networks.strangers(guest, link.nic, target), others)
         running = (peer for peer in link.peers if peer.vmid not in others.off and peer.vmid not in arriving)
         lost = [peer for peer in running if others.going.get(peer.vmid, peer.node) != target]
         if not lost:
@@ -58,6 +64,24 @@ def check_peers(
             device=link.nic.key,
             bridge=link.nic.bridge,
             peers=[peer.vmid for peer in lost],
+        )
+        yield found.unsure(_HIDDEN_PORTS)
+
+
+def _check_strangers(
+    guest: Guest, nic: Nic, target: str, strangers: Collection[Guest], others: Whereabouts
+) -> Iterator[Finding]:
+    """Report that two private networks of the same name would become one, with both of their gateways."""
+    met = [other for other in strangers if other.vmid not in others.off and other.vmid not in others.going]
+    if met:
+        found = JOINED.found(
+            f"{nic.bridge} is a separate network on each node, so on {target}, {nic.key} of {guest.label} would join"
+            f" that of {format_short_list([other.label for other in met])}",
+            guest=guest.vmid,
+            node=target,
+            device=nic.key,
+            bridge=nic.bridge,
+            peers=[other.vmid for other in met],
         )
         yield found.unsure(_HIDDEN_PORTS)
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from ..common.quantity import format_short_clauses
-from ..model.cluster.condition import Condition
+from ..model.cluster.condition import IO_ERROR, Condition
 from ..model.cluster.resources import Guest
 from ..model.ha.ha_config import RESOURCES
 from ..model.ha.manager import MAY_START, RECOVERING
@@ -54,6 +54,8 @@ def _trouble(state: ClusterState, twin: Guest) -> str:
         return f"is in the HA state {twin.hastate}"
     if twin.node in state.offline and twin.hastate in MAY_START:
         return f"is on {twin.node}, which is offline"
+    if twin.status == IO_ERROR:
+        return "is halted by an I/O error"
     if twin.condition is Condition.STRANDED:
         return "is down after a failed migration"
     is_drained = any(work.kind == "drain" and work.subject == twin.node and work.stopped for work in state.work)

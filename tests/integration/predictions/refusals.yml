@@ -318,6 +318,7 @@ harm:
   link-speed: the user's own minimum; for moves it warns
   memory: more would be in use than the target has; assigning more only warns
   network-corosync: only when that network is being chosen; for moves it warns
+  network-joined: two isolated networks become one
   network-split: running guests no longer reach each other
   network-unproven: only when that network is being chosen
   no-target: there is no node to move to

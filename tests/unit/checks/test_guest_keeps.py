@@ -49,6 +49,20 @@ def network(here=INNER, there=None, *, guest=VM, app=APP, nic="", outer=True, ip
     return move(guest, state=fields | (state or {}), **more)
 
 
+def beside_strangers(tag):
+    """The target has a firewall and a server on its own vmbr1."""
+    facts = network()
+    guests = [replace(VM, vmid=vmid, node="pve2") for vmid in (120, 121)]
+    inner = {"net0": f"virtio,bridge=vmbr1{tag}"}
+    configs = (
+        parse_guest_config(120, "qemu", "pve2", inner | {"net1": "virtio,bridge=vmbr0"}),
+        parse_guest_config(121, "qemu", "pve2", inner),
+    )
+    return network(
+        state={"guests": (*facts.state.guests, *guests), "guest_configs": (*facts.state.guest_configs, *configs)}
+    )
+
+
 def routed(here, there, **more):
     return network(here, there, **{"app": stopped(APP), "outer": False} | more)
 
@@ -74,6 +88,8 @@ NAT, OTHER_NAT = addressed("192.168.1.1/24"), addressed("192.168.2.1/24")
 PVE3_OFF = {"nodes": (*NODES[:2], replace(NODES[2], status="offline"))}
 FIXTURES = [
     Fixture("network-split", network, lambda: network(WIRED)),
+    Fixture("network-joined", lambda: beside_strangers(""), lambda: beside_strangers(",tag=20")),
+    Fixture("last-twin", lambda: pair(status="io-error"), pair),
     Fixture("uplink-lost", lambda: network(WIRED, INNER), lambda: network(WIRED)),
     Fixture("last-twin", lambda: pair(status="stopped", hastate="error"), pair),
     Fixture("snapshots-unsupported", lambda: mapped(ZVOL, "dir"), lambda: mapped(ZVOL, "lvmthin")),

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Finds the running tasks that the reboot of a node would damage.
 
-It takes 2 requests. While another node has a task, it takes 1 more, and 1 for the log of each migration or upload.
+It takes 2 requests. While another node has a task, it takes 2 more, and 1 for the log of each migration or upload.
 """
 
 from __future__ import annotations
@@ -20,6 +20,7 @@ from ...api.tasks import TaskLog
 from ...common.ignoring import ignoring
 from ...common.quantity import format_short_clauses
 from ...model.cluster.task_types import Reach, label_of, reach_of
+from ...model.network.interfaces import parse_interfaces
 from ...model.verdicts.storage_servers import is_served_by
 
 _TARGET_OF_UPLOAD = re.compile(r"^target node: (\S+)$", re.M)
@@ -58,8 +59,13 @@ def describe_tasks(tasks: Iterable[ListedTask]) -> str:
 
 
 def _serves_storage(session: Session, node: Mapping[str, Any]) -> bool:
-    names = (str(node["name"]), str(node.get("ip") or ""))
-    return any(is_served_by(storage, names) for storage in read.storages(session))
+    storages = [storage for storage in read.storages(session) if storage.server]
+    names = [str(node["name"]), str(node.get("ip") or "")]
+    if storages:
+        with ignoring(ApiError):
+            interfaces = parse_interfaces(session.get(f"/nodes/{node['name']}/network", fresh=60.0) or ())
+            names += [address for interface in interfaces for address in interface.addresses]
+    return any(is_served_by(storage, names) for storage in storages)
 
 
 def _reaches(session: Session, task: ListedTask, nodes: Collection[str]) -> bool:

@@ -377,12 +377,14 @@ class NodePackages:
         ahead = []
         if foreseen or not request.run_id:
             ahead = self._find_obstacles(before, changes, version, (code.kernel, next_kernel))
-        self.notes += [item.message for item in ahead]
         if code.problem:
             self.notes.append(f"It is unknown which services run old code, because needrestart fails: {code.problem}.")
         # Every program of the node is replaced then, whichever kernel it boots.
         new_debian = before.version.split(".")[0] != version.split(".")[0] or (request.major and not foreseen)
         old_ceph = self._ceph_needs_restart(before, changes)
+        if foreseen and old_ceph and request.reboot != "never":
+            ahead += obstacles.unaccepted(obstacles.new_ceph_release(changes), request.accept_checks)
+        self.notes += [item.message for item in ahead]
         reasons = ["a new release of Debian"] if new_debian else []
         reasons += kernel_reasons(code.kernel, next_kernel)
         if old_ceph:
@@ -429,7 +431,7 @@ class NodePackages:
         """Return what would stop an upgrade after these changes, unless the user accepts it."""
         host, accept = self.apt.host, self.request.accept_checks
         after = before.after(changes)
-        found = list(obstacles.new_ceph_release(changes)) if self.request.reboot != "never" else []
+        found: list[obstacles.Obstacle] = []
         if "dkms" in after:
             installs = [change.name for change in changes]
             found += obstacles.missing_modules(host, self.request.node, kernels, after, installs)

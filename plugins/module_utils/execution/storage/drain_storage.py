@@ -438,7 +438,7 @@ def _guest_row(guest: Guest, target: str) -> dict[str, Any]:
 
 def _move_row(move: PlannedMove) -> dict[str, Any]:
     row = _guest_row(move.guest, move.target)
-    return row | {"disks": list(move.disks), "bytes": move.bytes, "after": list(move.after)}
+    return row | {"disks": list(move.disks), "bytes": move.bytes, "stop": move.stop, "after": list(move.after)}
 
 
 def _remaining_content(plan: DrainPlan) -> dict[str, Any]:

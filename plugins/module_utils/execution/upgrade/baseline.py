@@ -48,8 +48,8 @@ def refuse_late_failures(task: UpgradeTask, plan: Plan, state: ClusterState, nee
 
 
 def _refuse_obstacles(task: UpgradeTask, by_node: Mapping[str, Iterable[Mapping[str, str]]]) -> None:
-    """Refuse what the updates would run into, unless the user's own tasks may still prevent that."""
-    if not {"before", "install"}.isdisjoint(task.request.hooks):
+    """Refuse what the updates would run into, unless a hook installs in its own way."""
+    if "install" in task.request.hooks:
         return
     nodes_with = group_by_key(((row["check"], row["message"]), name) for name, rows in by_node.items() for row in rows)
     if nodes_with:

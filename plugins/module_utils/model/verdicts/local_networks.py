@@ -108,7 +108,7 @@ def local_nics(state: ClusterState, guest: Guest) -> list[Nic]:
 class LocalNetworks:
     """An index of who shares a network that ends at a node.
 
-    Guests belong to the network of their home node. Those that only meet while one is away have nothing in common.
+    Guests belong to the network of their home node. Those that only meet while one is away are strangers.
     """
 
     def __init__(self, state: ClusterState, homes: Mapping[int, str]) -> None:
@@ -141,6 +141,16 @@ class LocalNetworks:
         """Return the guests that certainly have to be on the same node as this one."""
         return [peer for link in self.links(guest) if link.is_needed for peer in link.peers]
 
+    def strangers(self, guest: Guest, nic: Nic, target: str) -> list[Guest]:
+        """Return the guests of another home that certainly use the network that this device would join on a node."""
+        bridge = self._state.interface(target, nic.bridge or "")
+        return [
+            other
+            for other, its_nic in self._present.get((target, nic.bridge), ())
+            if self._home_of(other) != self._home_of(guest) and _share_a_vlan(bridge, nic, its_nic)
+            if any(link.is_needed and link.nic == its_nic for link in self.links(other))
+        ]
+
     def _home_of(self, guest: Guest) -> str:
         return self._homes.get(guest.vmid, guest.node)
 
@@ -149,8 +159,15 @@ class LocalNetworks:
 
     @cached_property
     def _members(self) -> Mapping[tuple[str, str | None], list[tuple[Guest, Nic]]]:
-        devices = ((guest, nic) for guest in self._state.guests for nic in local_nics(self._state, guest))
-        return group_by_key(((self._home_of(guest), nic.bridge), (guest, nic)) for guest, nic in devices)
+        return group_by_key(((self._home_of(guest), nic.bridge), (guest, nic)) for guest, nic in self._devices)
+
+    @cached_property
+    def _present(self) -> Mapping[tuple[str, str | None], list[tuple[Guest, Nic]]]:
+        return group_by_key(((guest.node, nic.bridge), (guest, nic)) for guest, nic in self._devices)
+
+    @cached_property
+    def _devices(self) -> list[tuple[Guest, Nic]]:
+        return [(guest, nic) for guest in self._state.guests for nic in local_nics(self._state, guest)]
 
 
 def _share_a_vlan(bridge: Interface | None, one: Nic, other: Nic) -> bool:

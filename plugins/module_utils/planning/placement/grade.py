@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterable
 from typing import NamedTuple
 
 from ...checks.finding import Finding
-from ...checks.local_networks import SPLIT
+from ...checks.local_networks import JOINED, SPLIT
 from ...checks.placement import YIELDS
 from ...checks.protection import BACKUP_LOST
 from ...checks.receiving_pool import UNHEALTHY, is_unhealthy
@@ -23,7 +23,7 @@ class TargetGrade(NamedTuple):
     :ivar missing_replicas: the number of guests that have replicas, but none on the target. The move would displace a
         replica.
     :ivar breaches: the number of preferred placement rules that would yield, of backups that would end, and of
-        networks whose guests would be separated.
+        networks whose guests would be separated or joined.
     :ivar incomplete_replicas: the number of guests whose replica on the target lacks data, unlike another one.
     :ivar unhealthy_pool: whether the data would go to a pool that is in trouble.
     """
@@ -69,7 +69,7 @@ def grade_by_findings(
     """
     return TargetGrade(
         missing_replicas=missing_replicas(target, [replicas]),
-        breaches=sum(finding.id in (YIELDS.id, BACKUP_LOST.id, SPLIT.id) for finding in findings),
+        breaches=sum(finding.id in (YIELDS.id, BACKUP_LOST.id, SPLIT.id, JOINED.id) for finding in findings),
         incomplete_replicas=int(target in worse_copies),
         unhealthy_pool=any(finding.id == UNHEALTHY.id for finding in findings),
     )

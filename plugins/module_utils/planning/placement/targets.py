@@ -459,9 +459,16 @@ class TargetSearch:
         return grades
 
     def _nodes_with_most_peers(self, unit: tuple[Guest, ...]) -> list[set[str]]:
-        """Return, for each network that ends at the guests' node, where most of its other guests will be."""
+        """Return, for each network that ends at the guests' node, where most of its other guests will be.
+
+        A second set has the nodes on which it would not join another network.
+        """
         found = []
-        for link in {link.nic.bridge: link for guest in unit for link in self.networks.links(guest)}.values():
+        links = {link.nic.bridge: (guest, link) for guest in unit for link in self.networks.links(guest)}
+        for guest, link in links.values():
+            if link.is_needed:
+                names = (node.name for node in self.open_nodes)
+                found.append({name for name in names if not self.networks.strangers(guest, link.nic, name)})
             counts = Counter(filter(None, (self._destination(peer.vmid) for peer in link.peers)))
             if counts:
                 found.append({node for node, count in counts.items() if count == max(counts.values())})
