@@ -129,7 +129,7 @@ def test_the_default_of_a_newer_machine_follows_the_storage() -> None:
 
 def test_media_are_no_disks() -> None:
     guest = {"disk": DISK, "iso": "nas:iso/debian.iso", "running": False}
-    assert "CD drive" in refused(start({100: guest}), "ide2")
+    assert "CD-ROM drive" in refused(start({100: guest}), "ide2")
     assert [row["disk"] for row in move(start({100: guest}), "all")["moves"]] == ["scsi0"]
 
 

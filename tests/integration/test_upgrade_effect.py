@@ -118,7 +118,7 @@ def test_no_advice_restarts_containers_corosync_or_osds(start):
     (advice,) = job(lab).succeed().report["outstanding"]
     assert advice == (
         "pve1 runs old code in the service ssh (systemctl restart ssh), and in ceph-osd@0, corosync, pve-container@200,"
-        " for which the node has to be restarted (restart_only=true)."
+        " for which the node has to reboot (restart_only=true)."
     )
 
 

@@ -14,7 +14,7 @@ start = test_upgrade_steps.start
 
 def test_a_guest_that_failed_to_move_may_be_shut_down_before_the_next_run(start):
     lab = start(faults=[{"task": "vzmigrate", "phase": "prepare", "effect": {"fail": "no luck"}}])
-    assert "The move of 200 dns" in job(lab).run().error
+    assert "200 dns to pve3 failed" in job(lab).run().error
     lab.post("/nodes/pve1/lxc/200/status/shutdown")
     lab.advance(600)
     before = operator_state(lab)

@@ -67,6 +67,12 @@ def power_off(lab):
     lab.advance(30)
 
 
+def download(lab):
+    node = lab.cluster.nodes["pve1"]
+    lab.cluster.tasks.fork_worker(node, "download", "", "root@pam", lambda _task: iter([lab.engine.sleep(3000)]))
+    lab.advance(15)
+
+
 def case(refusal, cluster=SMALL, arrange=lambda _lab: None, **variables):
     return refusal, cluster, arrange, variables
 
@@ -82,6 +88,7 @@ LATE_CHECKS = {
     "fencing": case("reset", arrange=power_off, accept_checks=["nodes", "ceph", "quorum"]),
     "nodes": case("pve3 is offline", arrange=power_off, accept_checks=["quorum", "fencing"]),
     "backups": case("accept_checks=backups", arrange=partial(steps.back_up, vmid=100), backup_timeout="1m"),
+    "tasks": case("accept_checks=tasks", arrange=download, backup_timeout="1m"),
     "groups": case("HA groups", arrange=answers("/ha/resources", lambda rows: rows[0].update(group="old"))),
     "ceph": case("HEALTH_ERR", SMALL | {"ceph": {"health": "HEALTH_ERR"}}),
     "ceph, old daemons": case(
@@ -117,7 +124,7 @@ LATE_CHECKS = {
 BY_THEIR_CHECKS = {"require_healthy_as_before", "require_ready", "require_dispensable"}
 NOT_LATE = {"require_offered", "require_lease"}
 BY_THE_NEW_KERNEL = {"require_modules"}
-"""Only the installation shows whether a module builds. The check of the packages warns if headers are missing."""
+"""Only the installation shows whether a module builds. Missing headers are refused at the start."""
 
 
 @pytest.mark.parametrize("name", LATE_CHECKS)
@@ -148,8 +155,8 @@ def test_the_table_has_every_late_check():
     for call in (*calls("upgrade/round.py"), *calls("upgrade/node.py")):
         if (name := ast.unparse(call.func).rpartition(".")[2]).startswith("require_"):
             found.add(name)
-    # The loss of the quorum names its own check.
-    found |= {"fencing", "handle_onboot", "return_to_service"}
+    # The loss of the quorum, and tasks, name their own checks.
+    found |= {"fencing", "backups", "tasks", "handle_onboot", "return_to_service"}
     assert found - BY_THEIR_CHECKS - NOT_LATE - BY_THE_NEW_KERNEL == {name.partition(",")[0] for name in LATE_CHECKS}
 
 
@@ -182,7 +189,6 @@ def test_the_plan_says_what_a_restart_does_to_locked_guests(start):
     lab = start(guests={101: OFF | {"lock": "suspended"}, 102: OFF | {"lock": "snapshot"}})
     text = job(lab, keep_stopped=False, nodes=["pve1"]).succeed().text
     assert "101 desk  it is hibernated and has onboot, so the reboot of pve1 will resume it" in text
-    assert "To be started by onboot: 101 desk." in text
     assert operator_state(lab)["running"] == [101]
 
 

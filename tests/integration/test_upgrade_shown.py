@@ -59,7 +59,7 @@ def test_versions_that_no_node_has_reported_are_unknown(start):
 @pytest.mark.parametrize(("pinned", "word"), [("fail", "cannot be drained"), ("skip", "skipped")])
 def test_no_guest_of_a_node_that_is_left_out_moves(start, pinned, word):
     shown = job(start(), pinned=pinned, check=True).run()
-    assert f" 1. pve1  {word}\n" in shown.text and "older QEMU" not in shown.text
+    assert f"1. pve1 0 {word}" in " ".join(shown.text.split()) and "older QEMU" not in shown.text
     assert {move.source for move in shown.planned.moves} == {"pve2"}
 
 

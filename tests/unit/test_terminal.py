@@ -139,6 +139,8 @@ def test_many_warnings_of_one_kind_share_a_line(monkeypatch):
     [
         "apt-get install proxmox-headers-7.0.2-1-pve && dkms autoinstall -k 7.0.2-1-pve",
         "ansible-playbook pve.mobility.rolling_upgrade -e homing=end -e nodes=pve1,pve2",
+        "PROXMOX_USER=root@pam PROXMOX_PASSWORD=… ansible-playbook pve.mobility.api_access -e features=upgrade",
+        "mv /etc/pve/nodes/pve1/qemu-server/104.conf /etc/pve/nodes/pve3/qemu-server/104.conf",
         "qm set 104 --description 'mail, and more. Yes' --delete unused0; qm start 104",
     ],
 )

@@ -16,12 +16,15 @@ WIDTH = max(_NARROWEST, shutil.get_terminal_size((_WITHOUT_TERMINAL, 40)).column
 """The columns of the terminal. Ansible's main process loads this file; its workers have no terminal to ask."""
 
 
-_PROGRAM = (
-    r"ansible-playbook|qm|pct|ha-manager|pve(?:sm|sr|sh|cm|um|node|ceph|-zsync|-network-interface-pinning)|zfs|zpool"
-    r"|proxmox-boot-tool|ceph|rbd|lvremove|lvextend|dmsetup|systemctl|journalctl|dkms|dpkg|apt(?:-get|-mark|-cache)?"
+_PROGRAM = "|".join(
+    r"""
+    ansible-playbook qm pct qmrestore vzdump ha-manager pve(?:sm|sr|sh|cm|um|node|ceph|version) pve-zsync zfs zpool ceph
+    pve-network-interface-pinning proxmox-boot-tool rbd lvremove lvextend dmsetup systemctl journalctl chronyc dkms dpkg
+    apt(?:-get|-mark|-cache)? ifreload ifup corosync-cfgtool pkill mv sed rm ssh
+    """.split()
 )
 _QUOTED = "'[^']*'|\"[^\"]*\""
-_COMMAND = rf"\(?(?:{_PROGRAM}) (?:{_QUOTED}|\([^)]*\)|[^).,]|[.,](?=\S))*"
+_COMMAND = rf"\(?(?:[A-Z_]+=\S* )*(?:{_PROGRAM}) (?:{_QUOTED}|\([^)]*\)|[^).,]|[.,](?=\S))*"
 """Matches a command up to the end of its bracket, its clause or its sentence."""
 _QUANTITY = r"[\d.]+ (?:%|(?:[KMGT]iB|ms|s|min|h)\b)"
 _WORD = re.compile(rf"( *)((?:{_COMMAND}|{_QUANTITY}|\S)\S*)")
