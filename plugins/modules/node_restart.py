@@ -20,8 +20,8 @@ description:
   - If the account may not reboot nodes, C(systemctl reboot) is run there.
   - It does not wait. Use M(pve.mobility.cluster_ready) to wait until the node is back.
 notes:
-  - "Privileges: C(VM.Audit) on C(/vms), and C(Sys.PowerMgmt) on the node."
-  - Tasks are only seen with C(Sys.Audit) on C(/).
+  - "Privileges: C(VM.Audit) on C(/vms), and C(Sys.PowerMgmt) on the node. Tasks are only seen with C(Sys.Audit)
+    on C(/)."
 extends_documentation_fragment:
   - pve.mobility.api
   - pve.mobility.attributes

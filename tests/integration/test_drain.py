@@ -185,7 +185,7 @@ def test_a_guest_that_fails_everywhere_does_not_stop_the_others(journal: Path) -
     with pytest.raises(TaskFailed) as error:
         drain(lab, journal)
     details = error.value.details
-    assert "pve1 is not empty: The move of 104 app1" in error.value.message
+    assert "104 app1 to pve3 failed" in error.value.message
     assert "no luck" in error.value.message
     assert (details["empty"], details["running"]) == (False, [104])
     failed = next(row for row in details["moves"] if row["state"] == "failed")

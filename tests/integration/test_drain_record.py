@@ -282,6 +282,6 @@ def test_the_cause_of_a_refusal_is_printed_once(journal):
     with pytest.raises(Blocked, match="120 gpu, 121 gpu cannot leave pve1") as error:
         drain(lab, journal(), report=terminal, max_down={"dns": 0})
     output = " ".join([*lines, error.value.message])
-    assert [output.count(cause) for cause in ("hostpci0", "max_down allows")] == [1, 1]
+    assert [output.count(cause) for cause in ("uses passthrough", "max_down allows")] == [1, 1]
     drain(lab, journal(), report=terminal, pinned="stop", check=True)
     assert [line.split()[0] for line in lines if "shutdown: " in line] == ["120", "121"]

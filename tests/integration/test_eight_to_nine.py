@@ -166,7 +166,7 @@ def test_a_planned_restart_alarms_nobody(start, node):
             return session
 
     done = Watched(lab, major=True, nodes=[node]).succeed()
-    assert f"Waiting for {node} to restart" in " ".join(lines)
+    assert f"Waiting for {node} to reboot" in " ".join(lines)
     assert not re.search("node is up|offline|reach|answer", done.text + " ".join(lines))
 
 

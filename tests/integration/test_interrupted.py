@@ -51,7 +51,7 @@ def interrupted(lab: Lab, folder: Path, when: str, *command: str) -> str:
 def test_it_reports_what_continues(tmp_path: Path) -> None:
     with running_lab(cluster(datacenter={"bwlimit": {"migration": 20480}})) as lab:
         drain = ("ansible-playbook", "pve.mobility.evacuate_node", "-e", "node=pve1 pinned=skip parallel=2")
-        shown = interrupted(lab, tmp_path, " moving", *drain)
+        shown = interrupted(lab, tmp_path, " migrating", *drain)
         assert "continue in the cluster: " in shown and "102 disks" in shown.partition("^C")[2], shown
         assert "Run the same command again to resume." in shown
         running = [row for row in lab.api("/cluster/tasks") if row["type"] == "qmigrate" and not row.get("endtime")]
@@ -81,7 +81,7 @@ def test_many_moves_are_counted() -> None:
     rows = [{"vmid": 100 + number, "name": "web", "state": "moving"} for number in range(7)]
     assert sentence(rows).startswith("7 migrations continue in the cluster: 100 web, 101 web, ")
     assert "104 web and 2 more. " in sentence(rows)
-    assert sentence([{"vmid": 100, "name": "", "state": "moving"}]).startswith("1 move continues in the cluster: 100. ")
+    assert sentence([{"vmid": 100, "name": "", "state": "moving"}]).startswith("1 migration continues in the cluster: 100. ")
     assert sentence([]).startswith("No migration or disk move is running. ")
 
 

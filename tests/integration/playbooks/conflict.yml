@@ -25,7 +25,7 @@
       ansible.builtin.assert:
         that:
           - second.failure.kind == 'conflict'
-          - second.msg is search('already moving from ' ~ source ~ ' to ' ~ target)
+          - second.msg is search('already migrating from ' ~ source ~ ' to ' ~ target)
 
     - name: Follow the first one to its end
       pve.mobility.follow:

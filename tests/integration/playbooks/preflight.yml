@@ -19,7 +19,7 @@
       ansible.builtin.assert:
         that:
           - move.failure.kind == 'blocked'
-          - move.msg is search('Moving ' ~ apart ~ ' .* from ' ~ source ~ ' to ' ~ target)
+          - move.msg is search('Migrating ' ~ apart ~ ' .* from ' ~ source ~ ' to ' ~ target)
           - move.findings[0].severity == 'block'
           - move.findings | selectattr('id', 'equalto', 'ha-rule') | map(attribute='guest') | list == [apart]
           - move.findings | selectattr('id', 'equalto', 'version-backwards') | length == 1
