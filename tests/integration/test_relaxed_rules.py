@@ -35,7 +35,7 @@ def test_the_refusal_names_the_option(lab):
     for refusal in (of_drain, of_upgrade):
         assert "Set relax_ha_rules=true to disable the HA rule etcd" in refusal
     assert "run this with state=returned to migrate the guests back and enable the rule again" in of_drain
-    assert "The upgrade migrates the guests apart afterwards, and enables the rule again" in of_upgrade
+    assert "The upgrade separates the guests afterwards, and enables the rule again" in of_upgrade
     assert (disabled(lab), places(lab)) == (False, HOME)
 
 

@@ -24,7 +24,7 @@ def test_one_guest_moves_and_one_fails_between_clusters_with_the_same_node_names
         given = {"guests": "100-101", "target_cluster": "new", "delete": True, "report": "move.html", **MAPS}
         inventory = write_inventory(lab.info, tmp_path)
         said = play("pve.mobility.remote_migrate", lab, "-vvv", variables=given, inventory=inventory, folder=tmp_path)
-        assert said.code and "1 guest moved to pve1, 1 guest stayed in old." in said, said.text
+        assert said.code and "1 guest migrated to pve1, 1 guest stayed in old." in said, said.text
         for side, vmid in ((lab, 101), (target, 100)):
             assert [(row["vmid"], row.get("lock")) for row in side.api("/cluster/resources?type=vm")] == [(vmid, None)]
     report = (tmp_path / "move.html").read_text(encoding="utf-8")
