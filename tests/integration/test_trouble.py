@@ -137,7 +137,7 @@ FAILING: dict[str, dict[str, Any]] = {
         "ha": {"rules": {"home": {"type": "node-affinity", "resources": ["vm:110"], "nodes": ["pve1"]}}},
         "move": {"guest": 110, "target": "pve2"},
         "kind": "task_failed",
-        "words": ["moved it back to pve1", "HA rule home", "is on pve1 and runs"],
+        "words": ["migrated it back to pve1", "HA rule home", "is on pve1 and runs"],
         "same_in_check_mode": False,
     },
     "HA towards a node in maintenance": {

@@ -53,7 +53,7 @@ def test_singular_and_units_are_understood_and_a_report_is_always_written(lab: L
         outcome = play("pve.mobility.evacuate_node", lab, variables=given)
         assert outcome.code == 0, outcome.text
         text = report.read_text(encoding="utf-8")
-        assert (": 1 move, " in text) == bool(moves)
+        assert (": 1 migration, " in text) == bool(moves)
         assert "Cluster office · " in text
         report.unlink()
     assert lab.api("/cluster/resources?type=vm")[0]["node"] == "pve3"
