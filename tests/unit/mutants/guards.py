@@ -13,7 +13,10 @@ BY_STEP = {
         "execution/move/outcome.py": "handle_timeout",
         "execution/storage/move_disk.py": "_handle_timeout",
     },
-    "shut-down-pinned": {"execution/drain/stop.py": "_budget_excess"},
+    "shut-down-pinned": {
+        "execution/drain/stop.py": "_plan _guests_to_stop _budget_excess",
+        "execution/power/reboot.py": "_shutdown_command",
+    },
     "shut-down-for-disk": {"execution/storage/shutdown.py": "plan_shutdown"},
     "delete-moved-disk": {
         "checks/disks.py": "check_other_volume_users",
@@ -95,6 +98,25 @@ BY_CONCERN = {
         "execution/replication/writes.py": "require_target_unused",
         "execution/replication/repair.py": "_require_as_planned",
     },
+    "snapshots of other tools": {
+        "execution/volume_gate.py": "snapshots_lost_with require_replica_snapshots_unneeded _snapshots_only_on_replica",
+        "execution/zfs/foreign_snapshots.py": "list_datasets _foreign_names _own_snapshots",
+    },
+    "shutdowns and starts": {
+        "checks/rebalancing.py": "check_rebalancing_at_start _is_refused _nodes_ha_may_choose",
+        "checks/restarts.py": "check_pending_changes",
+        "checks/start_again.py": "check_start_on_own_node _remedy_if_certain _check_volume _check_mapping_entries",
+        "execution/power/owed.py": "judge_note",
+        "execution/power/shutdown.py": "shut_down _request _stop_through_ha _why_failed _is_overdue was_killed",
+    },
+    "controller and gateway": {
+        "checks/lifelines.py": "_check_lifelines",
+        "model/verdicts/lifelines.py": "is_lifeline gateway_address",
+    },
+    "ISOs in use": {
+        "execution/guest/discs.py": "take_out",
+        "model/moves/discs.py": "discs_to_eject why_disc_stays drives_in_use _is_in_use _boot_disks_before",
+    },
     "debts": {
         "model/verdicts/pending_undo.py": "why_setting_is_held with_return_nodes deferred_returns",
         "planning/drift/found.py": "why_unmovable",
@@ -144,5 +166,10 @@ BY_CONCERN = {
 """Guards of several steps, or of what a result says."""
 _GROUPS = (*BY_STEP.values(), *BY_CONCERN.values())
 GUARDS = {file: " ".join(other[file] for other in _GROUPS if file in other) for files in _GROUPS for file in files}
-TESTS = ("tests/unit/guards", "tests/unit/replication/test_replica_set.py", "tests/unit/test_task_list.py")
+TESTS = (
+    "tests/unit/guards",
+    "tests/unit/checks/test_shutdowns.py",
+    "tests/unit/replication/test_replica_set.py",
+    "tests/unit/test_task_list.py",
+)
 """A guard deserves a quick test of its own, in which nothing else can make the same objection."""

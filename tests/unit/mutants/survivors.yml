@@ -15,6 +15,8 @@ It only adds a line to the trace:
   - execution/failover/drill_steps.py remove LeftOut log_ignored(error)
   - execution/upgrade/versions.py require_offered LeftOut log_ignored(error)
   - execution/guest/halted.py halted_by_backups LeftOut log_ignored(error)
+  - execution/zfs/foreign_snapshots.py list_datasets LeftOut log_ignored(error)
+  - execution/zfs/foreign_snapshots.py _foreign_names LeftOut log_ignored(error)
 It only shows progress:
   - execution/recovery/receivers.py _kill_on LeftOut run.show(())
 A default is no part of the code that is swapped:
