@@ -70,6 +70,7 @@ SPARED = {
     "The configuration is moved away first, so that the restore finds no disk to delete": (
         "execution/recovery/backups.py:_restore_command",
     ),
+    "It only recognizes commands in a message": ("plugin_utils/terminal/columns.py:_PROGRAM",),
     "The source is kept": ("execution/remote/mover.py:_start",),
     "It only names options for move_disk, or sends what is listed where it is decided": (
         "planning/storage/zfs_standard.py:_plan_disk_moves",

@@ -9,8 +9,6 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from ansible.utils.display import Display
-
 from ..module_utils.common.errors import Invalid
 from ..module_utils.execution.upgrade.journal import add_facts, read_journal, write_journal
 from ..module_utils.execution.upgrade.journal_lock import lock_journal, run_identity
@@ -18,6 +16,7 @@ from ..plugin_utils.action import Action
 from ..plugin_utils.reports import maintenance as work_report
 from ..plugin_utils.reports import page
 from ..plugin_utils.terminal import plan as plan_show
+from ..plugin_utils.terminal.summary import node_line
 
 try:
     from ansible.module_utils.secrets import mask_secrets
@@ -42,7 +41,7 @@ class ActionModule(Action):
 
     def _reported(self, options: Mapping[str, Any]) -> dict[str, Any]:
         nodes, plan = [_with_drain(node) for node in options["nodes"]], options["plan"]
-        display, result = Display(), {}
+        result: dict[str, Any] = {}
         if options["journal"]:
             path = Path(options["journal"])
             journal = read_journal(path) if self._task.check_mode else _update(path, nodes, plan)
@@ -51,14 +50,14 @@ class ActionModule(Action):
                 for node in work_report.of_nodes("", nodes)["nodes"]:
                     if node["state"] == "done":
                         known = work_report.of_nodes("", [journal["nodes"][node["name"]]])["nodes"][0]
-                        display.display(f"{node['title']}  {work_report.outcome(known)}")
+                        self._report().say(node_line(known))
                 return result
             nodes, plan = list(journal["nodes"].values()), journal["plan"]
         title = options["title"] or (plan_show.title(plan) if plan else "Rolling upgrade")
         report = work_report.of_nodes(title, nodes, [*options["left"], *work_report.left_by(plan or {})])
         # What the plan leaves out was shown with it.
         for text in work_report.lines(report) if report["nodes"] or options["left"] else ():
-            display.display(text)
+            self._report().say(text)
         if not self._task.check_mode:
             for path in options["dest"] or ():
                 work_report.write(path, report, plan)

@@ -81,7 +81,9 @@ def test_many_moves_are_counted() -> None:
     rows = [{"vmid": 100 + number, "name": "web", "state": "moving"} for number in range(7)]
     assert sentence(rows).startswith("7 migrations continue in the cluster: 100 web, 101 web, ")
     assert "104 web and 2 more. " in sentence(rows)
-    assert sentence([{"vmid": 100, "name": "", "state": "moving"}]).startswith("1 migration continues in the cluster: 100. ")
+    assert sentence([{"vmid": 100, "name": "", "state": "moving"}]).startswith(
+        "1 migration continues in the cluster: 100. "
+    )
     assert sentence([]).startswith("No migration or disk move is running. ")
 
 

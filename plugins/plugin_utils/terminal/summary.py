@@ -24,6 +24,13 @@ def summary_lines(report: Mapping[str, Any]) -> Iterator[str]:
                 yield from lines
 
 
+def node_line(row: Mapping[str, Any]) -> str:
+    """Return the row of one node without a table, such as ``pve1  done  9.1.4 → 9.2.11  migrations 2  drain 2 min``."""
+    name, state, version, *figures = _node_cells(row)
+    named = (f"{head.lower()} {cell}" for head, cell in zip(_NODE_HEADS[3:], figures, strict=True) if cell)
+    return "  ".join(filter(None, (name, state, version, *named)))
+
+
 def _node_cells(row: Mapping[str, Any]) -> tuple[str, ...]:
     version = row["before"] if row["after"] in ("", row["before"]) else f"{row['before']} → {row['after']}"
     migrated = sum(move["state"] == "moved" for move in (*row["moves"], *row["home"]))

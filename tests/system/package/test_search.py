@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 import yaml
 
+from tests.helpers.prerequisites import skip_because
 from tools import docs
 
 HERE = Path(__file__).parent
@@ -27,8 +28,8 @@ def misses(site: Path) -> dict[str, list[str]]:
 
 
 @pytest.mark.long
-@pytest.mark.skipif(shutil.which("node") is None, reason="the search of the manual needs Node.js")
 def test_the_right_page_is_among_the_first_three_for_18_of_20_phrases() -> None:
+    skip_because("" if shutil.which("node") else "the search of the manual needs Node.js")
     assert docs.main() == 0
     missed = misses(docs.FOLDER / "build" / "html")
     assert len(missed) <= 2, missed

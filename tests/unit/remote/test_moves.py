@@ -102,7 +102,7 @@ def test_a_second_run_changes_nothing_after_the_task_logs_have_expired(lab, expi
         assert (again["summary"], lab.writes) == ("2 guests already in new.", []), again["printed"]
     assert ("select it by its name" in lab.migrate(guests=100, **options)["printed"]) is delete
     more = lab.migrate(guests="web,dns", target_vmid="100:1100,200:1200")
-    assert more["summary"] == "1 guest moved to new, 1 guest already in new."
+    assert more["summary"] == "1 guest migrated to new, 1 guest already in new."
 
 
 @pytest.mark.parametrize(("effect", "shell"), [("fail", True), ("fail", False), ("kill", True)])
@@ -264,7 +264,7 @@ def test_a_group_of_release_8_is_restored_or_joins_the_rule_of_its_name():
 
 def test_status_shows_an_interrupted_move(lab):
     kill_when(lab, lambda: not lab.cluster.ha.resources(), guests=100)
-    assert "moving 100 web to new" in call(lab, "status", {}).said
+    assert "migrating 100 web to new" in call(lab, "status", {}).said
 
 
 def test_abandoning_restores_what_was_detached(lab):

@@ -24,6 +24,7 @@ from ansible_collections.pve.mobility.plugins.plugin_utils.reports import plan a
 from ansible_collections.pve.mobility.plugins.plugin_utils.reports import preflight as report
 from ansible_collections.pve.mobility.plugins.plugin_utils.reports.markdown import markdown
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal import plan as plan_show
+from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.summary import node_line
 from tests.unit.checks.made import VM, cluster
 
 EVIL = "<img src=x onerror=alert(1)>|[x](javascript:alert(1))`\n| # *h*"
@@ -165,3 +166,9 @@ def test_findings_link_to_their_explanation_in_the_page() -> None:
 
 def test_every_finding_is_explained() -> None:
     assert page.explanations().keys() >= move_kinds().keys()
+
+
+def test_a_finished_node_has_a_line_of_its_own():
+    node = {"name": "pve1", "state": "done", "before": "9.1.4", "after": "9.2.11", "times": {"drain": 120}}
+    (row,) = work_report.of_nodes("", [node])["nodes"]
+    assert node_line(row) == "pve1  done  9.1.4 → 9.2.11  drain 2 min"
