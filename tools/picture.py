@@ -14,7 +14,7 @@ from rich.text import Text
 from tools.area import CHECKOUT
 
 PICTURE = CHECKOUT / "docs" / "demo.svg"
-FIRST, LAST = 22, 6
+FIRST, LAST = 28, 8
 """Lines of the plan with the first node, and of the result."""
 WIDTH = 122
 

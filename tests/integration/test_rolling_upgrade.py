@@ -166,7 +166,7 @@ def test_shown_stopped_gone_on_with_and_reported(lab: Lab, tmp_path: Path) -> No
             pve_notify_url=url,
         )
     assert checked.code != 0
-    assert "1 of 2 nodes done, failed while restarting pve1" in checked, checked.text
+    assert "1 of 2 nodes done, failed while rebooting pve1" in checked, checked.text
     assert "the fan of pve1 is broken. pve1 stays out of service" in messages[0]["text"]
     assert "maintenance" in node_states(lab)
 

@@ -143,7 +143,7 @@ def test_a_second_job_waits_for_the_lease_and_keeps_the_choices(start):
     lab.gateway.log.clear()
     refusal = Job(lab).run().error
     assert f"{first.owner.who} is at work" in refusal
-    assert "0 of 2 nodes done, restarting pve1" in refusal
+    assert "0 of 2 nodes done, rebooting pve1" in refusal
     lab.advance(900)
     assert "other values of targets" in Job(lab, homing="end", to=["pve2"]).run().error
     assert "pve1 would be finished first" in Job(lab, check=True).succeed().text

@@ -39,7 +39,7 @@ SCENES = {
     "auto-finished": ("pve.mobility.evacuate_node -e node=pve1 -e pinned=auto", None),
     "upgrade-emptied": (UPGRADE + " -e before={folder}/before.yml", "hook"),
     "upgrade-installing": (UPGRADE, "installing on pve1"),
-    "upgrade-before-restart": (UPGRADE, "restarting pve1"),
+    "upgrade-before-restart": (UPGRADE, "(restarting|rebooting) pve1"),
     "upgrade-restarted": (UPGRADE, "/nodes/pve1/status "),
     "upgrade-verifying": (UPGRADE, "verifying pve1"),
     "upgrade-releasing": (UPGRADE, "ending the maintenance of pve1"),

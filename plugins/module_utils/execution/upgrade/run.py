@@ -44,10 +44,10 @@ _SPENT_ON = {
     NodeStep.RESTART: "reboot",
 }
 _DOING = {
-    NodeStep.DRAIN: "emptying",
+    NodeStep.DRAIN: "draining",
     NodeStep.PREPARE: "preparing",
     NodeStep.INSTALL: "installing on",
-    NodeStep.RESTART: "restarting",
+    NodeStep.RESTART: "rebooting",
     NodeStep.VERIFY: "verifying",
     NodeStep.RELEASE: "ending the maintenance of",
     NodeStep.SETTLE: "checking guests and replication after",

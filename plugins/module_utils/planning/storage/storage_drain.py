@@ -160,7 +160,7 @@ def _validate_options(state: ClusterState, inventory: Inventory, options: DrainO
     known = {name for places in inventory.places.values() for name in places}
     for name in options.targets:
         if name == inventory.storage:
-            raise Invalid(f"{name} is being emptied, so it cannot be a target. Choose another storage.")
+            raise Invalid(f"{name} is being drained, so it cannot be a target. Choose another storage.")
         if name not in known:
             listed = ", ".join(sorted(known - {inventory.storage})) or "none that the user can see"
             raise Invalid(f"There is no storage {name} on any node. Available storages: {listed}.")
