@@ -11,3 +11,6 @@ bugfixes:
     rolling_upgrade, cluster_ready - a node that no longer lists a storage after its update counted as healthy. An upgrade also
     notices a service that is gone, and missing DKMS modules without a reboot (``accept_checks=storages:NAME``,
     ``services:NAME``, ``dkms:NAME``).
+  - >-
+    drain - no longer stops at the lock of a backup after it has waited for a replication, or at that of a migration that ended
+    while the cluster was read.

@@ -41,7 +41,7 @@ STATES = (
     "backups",
     "local-disks",
 )
-SETUPS = ("host-cpu", "ignored-partner", "unlisted-hookscript", "shared-directory", "odd-disk", "unused-bridge")
+SETUPS = ("host-cpu", "ignored-partner", "unlisted-hookscript", "shared-directory", "odd-disk")
 """How clusters are set up, where a check could take that for a fault. They are drawn apart from the states."""
 NETWORK = {
     "eno1": {},
@@ -49,6 +49,7 @@ NETWORK = {
     "eno3": {},
     "bond0": {"slaves": ["eno1", "eno2"]},
     "vmbr0": {"address": "10.0.0.1<n>/24", "ports": "bond0"},
+    "vmbr9": {},
 }
 
 
@@ -191,9 +192,6 @@ class HealthyCluster:
         self.file["storages"]["moose"] = {"type": "dir", "path": "/mnt/moose", "content": "images", "shared": True}
         self.guest(disk="moose:1G")
 
-    def unused_bridge(self):
-        self.file["node_defaults"]["network"]["vmbr9"] = {}
-
     def odd_disk(self):
         """Files have any size."""
         self.file["storages"]["files"] = {"type": "dir", "path": "/srv/files", "content": "images"}
@@ -211,7 +209,7 @@ class HealthyUpgrade:
             self.states = [*self.states, *(setup for setup in SETUPS if dice.random() < 0.3)]
         drawn = HealthyCluster(self.dice, self.states)
         self.lab = Lab.from_dict(drawn.file)
-        if with_setups:
+        if states is None:
             start_everyday_tasks(self.lab, seed)
         self.options, self.job = drawn.options, None
         self.started, self.wrong = drawn.started, []

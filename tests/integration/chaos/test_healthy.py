@@ -25,6 +25,11 @@ def test_a_drain_waits_for_the_first_run_of_a_job():
     assert HealthyUpgrade(2).drain().wrong == []
 
 
+@pytest.mark.parametrize("seed", [31, 76], ids=["a backup after a long replication", "a migration during the reading"])
+def test_a_lock_that_passes_stops_no_drain(seed):
+    assert HealthyUpgrade(seed).drain().wrong == []
+
+
 def test_the_judge_finds_a_check_that_trips():
     with mock.patch(f"{UPGRADE}.node_health.HealthReading._only_configured", lambda _reading, health: health):
         (wrong,) = HealthyUpgrade(0, ["vlan-tags"]).run().wrong

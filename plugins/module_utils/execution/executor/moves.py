@@ -469,7 +469,7 @@ class StepMoves:
             self.view.forget()
             if self.exact and (guest.node in self.view.state().offline or not isinstance(error, TransientError)):
                 return self._handle_failure(entry, error, targets)
-            return self._postpone(entry, error.message, TASK_PATIENCE if error.details.get("task") else PATIENCE)
+            return self._postpone(entry, error.message, _patience_for(error))
         except MobilityError as error:
             return self._handle_failure(entry, error, targets if self.exact else targets[:1])
         self._start(entry, decision)
@@ -536,7 +536,7 @@ class StepMoves:
             except NotOwner:
                 raise
             except (Locked, TransientError) as error:
-                return self._postpone(entry, error.message)
+                return self._postpone(entry, error.message, _patience_for(error))
             except MobilityError as error:
                 if self.exact:
                     outcome.add_guest_location(decision, error)
@@ -578,3 +578,8 @@ class StepMoves:
             f" still in progress and {left} not started. Run this again to resume.",
             journal=str(self.state.journal.path),
         )
+
+
+def _patience_for(error: MobilityError) -> float:
+    """Return for how long an obstacle is waited for. A backup of several guests is not known as the task of one."""
+    return TASK_PATIENCE if error.details.get("task") or error.details.get("lock") == "backup" else PATIENCE

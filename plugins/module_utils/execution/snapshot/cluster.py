@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
 from functools import partial
 from statistics import median_low
@@ -105,14 +105,18 @@ class ClusterReading:
                 wanted += readers
         return wanted
 
-    def add_newer_tasks(self) -> None:
+    def add_newer_tasks(self, locked: Collection[int]) -> None:
         """Read the running tasks again, and add those that have started since.
 
         A task that started while the guests were read holds a lock too, which would look stale.
+
+        :param locked: the guests that were read with a lock. Their new tasks count even if they have ended.
         """
-        earlier = self._fields.get("tasks", ())
+        earlier, known = self._fields.get("tasks", ()), {task.upid for task in self._tasks}
         self._read_tasks()
-        by_upid = {task.upid: task for task in (*earlier, *self._fields["tasks"])}
+        brief = TaskList(replace(task, running=True) for task in self._tasks if task.upid not in known)
+        holders = (task for task in brief.as_running_tasks() if task.vmid in locked)
+        by_upid = {task.upid: task for task in (*earlier, *self._fields["tasks"], *holders)}
         self._fields["tasks"] = tuple(by_upid.values())
 
     def note_what_is_hidden(self) -> None:

@@ -168,8 +168,8 @@ def _read_fields(
         steps = nodes.steps(node.name), configs.steps(by_node.get(node.name, ()))
         plan.append(partial(_probe_node, reader, node.name, *steps))
     reader.each(plan)
-    if "tasks" in parts and any(config.lock for config in configs.found.values()):
-        cluster.add_newer_tasks()
+    if "tasks" in parts and (locked := {config.vmid for config in configs.found.values() if config.lock}):
+        cluster.add_newer_tasks(locked)
     history = HistoryReading(reader, nodes=asked, guests=guests if wanted.guests else None, limit=wanted.history)
     later: list[Callable[[], Any]] = [*nodes.later(configs.guests(), configs.found, wanted.all_processes)]
     volumes = VolumeReading(reader, configs=configs.found.values(), storages=cluster.storages, resting=cluster.resting)
