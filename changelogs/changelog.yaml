@@ -1300,3 +1300,242 @@ releases:
     - true-alarms.yml
     - volume-gate.yml
     release_date: '2026-12-30'
+  1.5.0:
+    changes:
+      bugfixes:
+      - A deleted ISO (``volume-missing``) is also found on local storage, and by
+        tokens without ``Datastore.Allocate``.
+      - A migration is refused if it joins two such networks of the same name. To
+        continue, set ``accept=network-joined``.
+      - A migration is refused if it separates running guests that need a bridge without
+        ports to reach each other. To continue, set ``accept=network-split``.
+      - A migration is refused if the guest's bridge lacks its ports or its gateway
+        address on the target. To continue, set ``accept=uplink-lost``.
+      - A restart migration is refused if a pending change adds a device or a bind
+        mount of the node. Revert the change, or accept the finding that is named.
+      - A restart migration is refused if it leaves a directory of the node behind.
+        To continue, set ``accept=virtiofs-data``, or ``accept=node-setting`` for
+        ``lxc.mount.entry``.
+      - A restart migration is refused if the target lacks a cloud-init snippet or
+        a hook script, also if the token cannot see whether it does. To continue,
+        set ``accept=snippet-local`` or ``accept=hookscript-local``.
+      - A run is refused if ``ha-rebalance-on-start`` could migrate a guest that stays
+        to a node where it lacks a device or files. To continue, set ``accept=ha-rebalance``.
+      - A run is refused if a guest that it shuts down could not start again on its
+        node, for example because its ISO was deleted. To continue, set ``accept=cannot-start``.
+      - A run is refused if it shuts down the last running guest of a negative affinity
+        rule, and another one has failed. To continue, set ``accept=last-twin``.
+      - A run that would shut down its own controller is refused. To continue, set
+        ``accept=controller-stops``.
+      - A run that would shut down the gateway of the nodes or its controller, and
+        then has to start it again, is refused. In an upgrade, use ``pinned=auto``
+        and ``onboot``. Otherwise set ``accept=connection-cut``.
+      - A running guest is not migrated to a node on which its mapped device is not
+        plugged in. To continue, set ``accept=mapping-invalid``.
+      - With ``validate_certs=false``, the task of a node stays on that node if ``api_host``
+        leads to another cluster from the controller.
+      - audit, failover_check - judge the nodes' own Ceph as an upgrade does, also
+        for the guests of other nodes. Ceph that is not healthy or cannot be read
+        is unknown. ``preflight`` returns ``others_hang`` and ``others_unknown``.
+      - audit, failover_check, replication_audit - an HA-managed guest cannot start
+        on a node whose ``pve-ha-lrm`` does not run.
+      - drain - a guest that did not start kept the others from returning, and for
+        an HA-managed one the cause was not named.
+      - drain - a migration that failed after the shutdown of a VM crashed the run,
+        and left other VMs off.
+      - drain - no longer stops at the lock of a backup after it has waited for a
+        replication, or at that of a migration that ended while the cluster was read.
+      - drain, migrate, move_disk, rolling_upgrade - a guest that went off after its
+        shutdown had timed out stayed off. It is now watched for as long again, and
+        after that the next run starts it.
+      - drain, migrate, move_disk, rolling_upgrade - after a failure or a timeout,
+        guests stayed off that could have been started. A guest that does not start
+        on its target goes back, and no other follows it there.
+      - drain, migrate, rolling_upgrade - HA killed a VM after 60 s of its shutdown,
+        and the run reported success. The VM now gets ``stop_timeout``, or the ``down``
+        of its option ``startup``. A kill at that limit stops the run.
+      - drain, migrate, rolling_upgrade - ``max_down`` counted a VM as up before it
+        had booted. A guest agent that answered before the shutdown now has to answer
+        again.
+      - drain, rolling_upgrade - a guest that serves a storage was shut down together
+        with its clients, and started together with them.
+      - drain, rolling_upgrade - an ejected ISO is back in its drive before the VM
+        boots at home.
+      - drain, rolling_upgrade - guests return to a node that was fuller than ``memory_headroom``
+        allows.
+      - drain, rolling_upgrade - when memory is short, ``max_down`` decides which
+        guests stay up, then HA, and then the least downtime. The largest guests got
+        the room before.
+      - export - advises a migration network only if the nodes have a spare one, and
+        names it.
+      - export, drift, replication_policy - do not say that HA may start a guest without
+        a copy if each node has one.
+      - import_wave - tables may have sizes such as ``4E+00`` in any unit.
+      - lab - qcow2 volumes on LVM have the suffix ``.qcow2``, and are the default
+        with ``snapshot-as-volume-chain``.
+      - migrate - the refusal for a container between LVM-thin and ZFS also names
+        a way through a local storage.
+      - migrate, drain, rolling_upgrade - a VM whose ``migrate_downtime`` is above
+        ``max_pause`` is refused before the start (``pause-above-limit``).
+      - migrate, drain, rolling_upgrade - a live migration whose disk copy does not
+        catch up with the VM's writes is cancelled. Runs with several guests try it
+        once more with the link to itself, also after ``max_pause``.
+      - migrate, drain, rolling_upgrade - an ISO is not ejected while the VM has locked
+        the tray. Run ``api_access`` again to get ``Sys.Audit`` on VMs, which shows
+        the lock. Without it or a shell, an ISO that may be the VM's system stays
+        in.
+      - migrate, drain, rolling_upgrade - the run and its report name each ejected
+        ISO, and when it is put back. ``drain`` returns them as ``isos``.
+      - migrate, drain, rolling_upgrade, audit - what a node needs for itself, such
+        as for Ceph, counts against its memory. A move that would fill it beyond 100
+        % is refused unless you accept ``memory``. The ZFS cache and memory that guests
+        do not use no longer cause a refusal or a shutdown. The memory in ``proof.rooms``
+        of a plan is that in use.
+      - migrate, drain, rolling_upgrade, move_disk - a copy that may not fit is refused
+        if its target is LVM-thin, or if a VM restarts for it. Accept ``space-unsure``
+        or ``disk-space-unsure`` to start it.
+      - move_disk, drain_storage, follow, remote_migrate - the progress reports a
+        disk copy that does not catch up, instead of a short time left.
+      - move_disk, drain_storage, zfs_storage, apply, migrate, drain, rolling_upgrade,
+        remote_migrate - a source with ZFS snapshots of other tools is only deleted
+        if you accept ``zfs-snapshots-lost``. That check needs SSH to the node.
+      - remote_migrate - the restart migration of a container that serves a storage
+        is refused. To continue, set ``accept=storage-server``.
+      - replication_job, replication_policy - the replica of a disabled or failing
+        job is not deleted while it alone has ZFS snapshots of other tools. Use ``cleanup=keep``.
+      - replication_job, replication_policy, apply - a disabled job is only enabled
+        with a repair if its run would delete the replica of a removed or replaced
+        disk. A migration, which runs a disabled job too, is refused for a replaced
+        disk. ``recover_node`` and ``remote_migrate`` create no job that would delete
+        a volume.
+      - rolling_upgrade - guests that are on each other's home return by way of a
+        third node.
+      - rolling_upgrade - the shutdown of a router or of the controller left the guests
+        of a node off. With ``pinned=auto``, the node now shuts its guests down and
+        reboots as one step.
+      - rolling_upgrade, cluster_ready - a node that no longer lists a storage after
+        its update counted as healthy. An upgrade also notices a service that is gone,
+        and missing DKMS modules without a reboot (``accept_checks=storages:NAME``,
+        ``services:NAME``, ``dkms:NAME``).
+      - rolling_upgrade, drain - a guest returns after a guest that it must stay apart
+        from has left its home. It also returns to a node that then has less free
+        memory than ``memory_headroom``, with a warning.
+      minor_changes:
+      - Findings, plans and the module documentation use the terms of Proxmox VE,
+        such as live migration, reboot, ISO and HA-managed. The names of options,
+        results and findings are unchanged. Match findings by their ``id``, not by
+        their text.
+      - The journal of a drain has version 3. A record that names the storage server
+        or the guest agent of a stopped guest has format 6, which 1.4.0 cannot resume.
+      - The manual lists each consent with its risk, and shows how a hook runs a task
+        on the node.
+      - The manual, playbooks and roles use the words of Proxmox VE, such as migrate,
+        reboot, ISO and HA-managed. Some task names have changed, which matters for
+        ``--start-at-task``.
+      - cluster_info, upgrade_plan - cluster snapshots and plans have format 6. Older
+        files still open.
+      - drain - if an HA rule prefers the node, maintenance mode starts beside the
+        last HA migrations where that is safe. Their guests are then listed in ``maintenance``,
+        and ``node_maintenance`` reports their migrations.
+      - drain, rolling_upgrade - giving an HA-managed VM more than 60 s needs ``VM.PowerMgmt``
+        (the feature ``stop``). A token without it is refused if ``stop_timeout``
+        or ``down`` asks for that.
+      - drain, rolling_upgrade - guests that share a bridge without ports migrate
+        to the same node.
+      - drain, rolling_upgrade - plans and reports count the shutdown and the boot
+        of a guest as downtime, by its earlier times. Plans have ``downtime`` and
+        ``assumed``, results of migrations ``boot_s``, and reports ``downtime_s``.
+      - drain, rolling_upgrade - plans and summaries fit the terminal, with a row
+        for each guest that has downtime. A real drain shows its plan too.
+      - drain, rolling_upgrade - plans show the peak of memory and how full each node
+        ends, and keep busy VMs off saturated CPUs. The warning ``cpu-busy`` is new.
+      - drain, rolling_upgrade, migrate - warn if ``max_down`` cannot tell when a
+        guest has booted (``max-down-unproven``).
+      - drain, rolling_upgrade, migrate, move_disk - a guest that is shut down is
+        judged with its pending changes. The plan names them (``pending-changes``),
+        and the time after which HA kills a VM (``ha-shutdown-limit``).
+      - drain, upgrade_plan, drain_node, rolling_upgrade - the option ``stay`` selects
+        guests that go down with their node instead of migrating. Plans suggest it
+        where a few VMs take most of their time.
+      - drain_storage - ``allow_stop`` also shuts a VM down for disks that cannot
+        move while it runs, such as its TPM state, as in ``move_disk``.
+      - drain_storage - without ``targets``, prefers a storage on which the guest
+        can still take snapshots.
+      - migrate, apply, recover_node, drain_storage - ``stop_timeout`` holds for each
+        shutdown, and is a variable of the playbooks that shut guests down. ``restart_timeout``
+        also works for HA-managed guests.
+      - migrate, drain, rolling_upgrade - the finding ``corosync-flooded`` advises
+        one migration at a time before a lower ``bwlimit``.
+      - migrate, drain, rolling_upgrade - the progress, the report and ``throttled_s``
+        show for how long a VM was throttled for its live migration.
+      - move_disk, drain_storage, migrate, drain, remote_migrate, apply - warn if
+        a disk can have no snapshots on its new storage, and name the format that
+        avoids it (``snapshots-unsupported``).
+      - node_packages - returns ``obstacles``. drain_storage - ``planned`` has ``stop``.
+      - rolling_upgrade - refuses before the first guest migrates if it would stop
+        halfway, for a DKMS module without headers, ``systemd-boot`` from 8 to 9,
+        or a new major release of Ceph. The message names the value of ``accept_checks``.
+      - rolling_upgrade - with ``pinned=auto``, the controller and the gateway of
+        the nodes reboot with their node if they cannot migrate live.
+      - rolling_upgrade, node_restart, cluster_ready - no node reboots during a task
+        that this would damage, such as a disk move or a migration to it. The new
+        check ``tasks`` is accepted with ``accept_checks=tasks``.
+      release_summary: "Update from 1.4.0, which could harm guests or data in these
+        ways:\n\n- HA killed a VM after 60 s of its shutdown, and the run succeeded.\n-
+        A guest stayed off if its shutdown was slow, if another guest failed, or if
+        it could not start where it was sent.\n- A run could shut down its own controller
+        or gateway, or a storage server together with its clients.\n- An ISO was ejected
+        while the VM used it.\n- A drain could fill a node beyond its memory, or a
+        thin pool with a restart migration.\n- Deleting the source of a disk destroyed
+        the ZFS snapshots of other tools, and enabling a replication job could delete\n
+        \ the last copy of a replaced disk.\n- A node rebooted during a disk move,
+        a restore or another task of a colleague.\n- An upgrade continued although
+        each node lost a storage.\n- A migration could cut a guest off from its firewall
+        or gateway, or restart the last running guest of a pair.\n\nThese runs are
+        now refused. Each message names the way to accept it:\n\n- A migration that
+        fills a node beyond 100 %: ``accept=memory``.\n- A copy that may not fit on
+        LVM-thin, or for which a VM restarts: ``accept=space-unsure`` or ``disk-space-unsure``.\n-
+        Deleting a source with ZFS snapshots of other tools: ``accept=zfs-snapshots-lost``.
+        For a replica, use ``cleanup=keep``.\n- A shutdown of the controller or the
+        gateway: ``accept=controller-stops`` or ``connection-cut``.\n- A shutdown
+        of a guest that could not start again, or that HA could then migrate without
+        its devices:\n  ``accept=cannot-start`` or ``ha-rebalance``.\n- A restart
+        migration that leaves something behind: ``accept=snippet-local``, ``hookscript-local``,
+        ``virtiofs-data``,\n  ``node-setting`` or ``mapping-invalid``, or the finding
+        of a pending change.\n- The restart migration to another cluster of a container
+        that serves a storage: ``accept=storage-server``.\n- A live migration whose
+        ``migrate_downtime`` is above ``max_pause``: ``accept=pause-above-limit``.\n-
+        A migration that cuts or joins networks without ports: ``accept=network-split``,
+        ``network-joined`` or ``uplink-lost``.\n- A shutdown of the last running guest
+        of a negative affinity rule, if another has failed: ``accept=last-twin``.\n-
+        Enabling a job that would delete the replica of a replaced disk: ``repair=true``.
+        A migration that would run that job:\n  ``accept=replica-stale-volume``.\n-
+        The reboot of a node that a task needs, after waiting for it: ``accept_checks=tasks``,
+        or ``accept: [tasks]`` in\n  ``cluster_ready``. For ``node_restart``, stop
+        the task.\n- An upgrade that would stop halfway: ``accept_checks=dkms:NAME``,
+        ``pve8to9:systemd-boot`` or ``OSD_UPGRADE_FINISHED``.\n- An upgrade after
+        a node has lost a storage or a service: ``accept_checks=storages:NAME`` or
+        ``services:NAME``.\n- More than 60 s for the shutdown of an HA-managed VM,
+        with a token that lacks the feature ``stop``: add that feature.\n- ``failover_check``
+        with ``rpo``, while Ceph is not healthy or cannot spare a node: fix Ceph,
+        or mute its warning.\n\nPlans now count shutdowns and boots as downtime, and
+        fit the terminal. ``stay`` selects guests that go down with their\nnode. With
+        ``allow_stop``, ``drain_storage`` now also shuts VMs down. Messages and the
+        manual use the words of Proxmox VE.\n"
+    fragments:
+    - a-release.yml
+    - convergence.yml
+    - full-clusters.yml
+    - green-runs.yml
+    - guest-keeps.yml
+    - guest-power.yml
+    - guest-words.yml
+    - homing-and-one-wave.yml
+    - keep-data.yml
+    - manual-words.yml
+    - power-mutants.yml
+    - shutdown-checks.yml
+    - terminal.yml
+    - test-set-up.yml
+    - true-verdicts.yml
+    release_date: '2026-12-31'

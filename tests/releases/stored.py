@@ -17,7 +17,7 @@ HERE = Path(__file__).parent
 RELEASES = sorted(path.parent.name for path in HERE.glob("*/surface.txt"))
 WITH_RECORD = [name for name in RELEASES if (HERE / name / "recovery-finished.json").exists()]
 """Those that keep a record in the cluster. They also recover nodes, and move guests between clusters."""
-RECORD_FORMATS = {"308d03b2": 1, "1.0.0": 2, "1.1.0": 3, "1.2.0": 4, "1.3.0": 4, "1.4.0": 4}
+RECORD_FORMATS = {"308d03b2": 1, "1.0.0": 2, "1.1.0": 3, "1.2.0": 4, "1.3.0": 4, "1.4.0": 4, "1.5.0": 4}
 WITH_CLUSTER_FILE = [name for name in RELEASES if (HERE / name / "exported.json").exists()]
 """Those that export and apply cluster files, and note their offsite jobs."""
 FOLDER = "@FOLDER@"

@@ -137,14 +137,14 @@ def test_the_state_of_the_lab_is_saved_again_in_the_current_format(stored, tmp_p
     assert running(Lab(load_state(tmp_path / "lab"))) == HOME | {110: "pve3"}
 
 
-@pytest.mark.parametrize("release", ["1.1.0", "1.2.0", "1.3.0", "1.4.0"])
+@pytest.mark.parametrize("release", ["1.1.0", "1.2.0", "1.3.0", "1.4.0", "1.5.0"])
 def test_a_file_of_versions_opens_whole(release, tmp_path):
     unpack(release, "upgrade-versions", tmp_path)
     path = tmp_path / "versions.yml"
     assert read_versions_file(str(path)) == yaml.safe_load(path.read_bytes())["versions"]
 
 
-@pytest.mark.parametrize("release", ["1.1.0", "1.2.0", "1.3.0", "1.4.0"])
+@pytest.mark.parametrize("release", ["1.1.0", "1.2.0", "1.3.0", "1.4.0", "1.5.0"])
 def test_the_note_of_a_disk_move_names_the_guest_that_it_left_off(release, tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
     lab = unpack(release, "disk-stopping", tmp_path)
@@ -152,9 +152,10 @@ def test_the_note_of_a_disk_move_names_the_guest_that_it_left_off(release, tmp_p
     assert [row["guest"] for row in done(lab, "status_info", {})["left_behind"]] == [200]
 
 
-def test_the_steps_of_pinned_auto_are_undone(tmp_path, monkeypatch):
+@pytest.mark.parametrize("release", ["1.4.0", "1.5.0"])
+def test_the_steps_of_pinned_auto_are_undone(release, tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
-    lab = unpack("1.4.0", "auto-finished", tmp_path)
+    lab = unpack(release, "auto-finished", tmp_path)
     assert "pve1" not in running(lab).values()
     done(lab, "drain", {"node": "pve1", "state": "returned"})
     assert lab.get("/nodes/pve1/qemu/100/config")["ide2"].startswith("local:iso/virtio-win.iso")
