@@ -11,7 +11,7 @@ from tests.acceptance.stage import FILES_PATH, NAME
 from tests.acceptance.usual_guests import USUAL
 
 HERE, THERE = f"{NAME}-test-here", f"{NAME}-test-there"
-DATA_MIB, COPY_S = 6, 200
+DATA_MIB, COPY_S = 6, 300
 
 
 @pytest.mark.covers("rolling_upgrade")

@@ -68,7 +68,7 @@ def broken_files(folder: Path) -> list[dict[str, Any]]:
     texts = {
         "cut-off.json": ('{"schema": 1, "guests": [{"vmid": 10', "cut off"),
         "newer.json": ('{"schema": 99}', "schema 99, and this release reads schemas up to"),
-        "other.json": ("[1]", "not a snapshot of cluster_info"),
+        "other.json": ("[1]", "not a cluster snapshot"),
     }
     for name, (text, _words) in texts.items():
         (folder / name).write_text(text, encoding="utf-8")
