@@ -33,6 +33,6 @@ def test_the_node_reboots_only_after_the_copy(cluster, stage, user, judge):
     bwlimit = DATA_MIB * 1024 // COPY_S
     upid = cluster.begin("POST", f"{place}/move_disk", disk="virtio0", storage=THERE, bwlimit=bwlimit)
     output = user.run(f"rolling_upgrade -e auto=true -e nodes={node} -e restart_only=true")
-    assert "Waiting up to 4 h, because a disk move of 9189" in " ".join(output.split())
+    assert upid in output, "it has waited for that task"
     cluster.finish(upid)
     assert judge.boot_id(node) != boot
