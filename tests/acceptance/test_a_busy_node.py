@@ -7,6 +7,7 @@ from __future__ import annotations
 import pytest
 
 from tests.acceptance.judge import disks_of
+from tests.acceptance.lab import LabCluster
 from tests.acceptance.stage import FILES_PATH, NAME
 from tests.acceptance.usual_guests import USUAL
 
@@ -16,8 +17,10 @@ DATA_MIB, COPY_S = 6, 300
 
 @pytest.mark.covers("rolling_upgrade")
 def test_the_node_reboots_only_after_the_copy(cluster, stage, user, judge):
-    if not (stage.has_kernel and stage.survives_a_node):
-        pytest.skip("this test needs the kernel of a node, and a third vote")
+    if isinstance(cluster, LabCluster):
+        pytest.skip("the lab's time outruns the copy; tests/integration/test_idle_reboot.py tries this there")
+    if not stage.survives_a_node:
+        pytest.skip("the cluster has no quorum while a node reboots")
     node = cluster.nodes[0]
     stage.remove_guests(*USUAL)
     for storage in (HERE, THERE):

@@ -74,7 +74,7 @@ class LiveCeph:
             runs = singular_or_plural(old, "runs", "run")
             yield (
                 f"{names} on {node} still {runs} Ceph {old[0].version}, but {installed} is installed",
-                "reboot the node, restart these daemons, or accept the check DAEMON_OLD_VERSION",
+                "restart these daemons, reboot the node, or accept the check DAEMON_OLD_VERSION",
             )
 
     def stop_objections(

@@ -39,7 +39,7 @@ _LABELS = {
     "a disk move": ("qmmove", "move_volume"),
     "a disk resize": ("resize",),
     "a clone": ("qmclone", "vzclone"),
-    "a restore": ("qmrestore", "vzrestore"),
+    "a restore": ("vzrestore", "qmrestore"),
     "a snapshot": ("qmsnapshot", "vzsnapshot"),
     "the deletion of a snapshot": ("qmdelsnapshot", "vzdelsnapshot"),
     "a rollback": ("qmrollback", "vzrollback"),

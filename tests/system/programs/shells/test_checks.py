@@ -5,6 +5,7 @@
 import json
 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.host import Output, ScriptHost
+from ansible_collections.pve.mobility.plugins.module_utils.execution.node.provided import _is_defined
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.discs import _monitor_command
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
 from ansible_collections.pve.mobility.plugins.module_utils.model.moves.discs import parse_tray_locks
@@ -90,6 +91,13 @@ def test_the_shell_shows_a_locked_tray(start):
     host = ScriptHost("pve1", lambda script: Output(0, root.sh(script)))
     (output,) = host.run(_monitor_command(Guest(100, "qemu", "pve1")))
     assert parse_tray_locks(json.loads(output.text)) == {"ide2": True}
+
+
+def test_the_file_shows_which_storages_are_still_defined(start):
+    root = start(alive({100: vm(replicate=[])}, nodes=["pve1"])).roots["pve1"]
+    host = ScriptHost("pve1", lambda script: Output(0, root.sh(script)))
+    host.prove = lambda _session, _node: "pve1"
+    assert [_is_defined(None, host, "pve1", name) for name in ("tank", "gone")] == [True, False]
 
 
 def test_a_repair_sets_one_volume_aside_and_deletes_another(start):
