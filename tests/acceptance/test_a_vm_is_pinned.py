@@ -58,6 +58,9 @@ def shutdowns(cluster):
 
 def grant_what_the_refusal_names(user, command):
     user.grant_for("evacuate_node")
+    # An ISO that the VM has just read at its boot is not ejected.
+    status = f"{user.judge.places()[DISC]}/status/current"
+    user.cluster.wait("the ISO to be idle", lambda: user.cluster.get(status)["uptime"] > 90)
     before = user.judge.guests()
     refusal = " ".join(user.run(command, fails=True).split())
     assert user.judge.guests() == before
