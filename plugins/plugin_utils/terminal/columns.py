@@ -16,12 +16,10 @@ WIDTH = max(_NARROWEST, shutil.get_terminal_size((_WITHOUT_TERMINAL, 40)).column
 """The columns of the terminal. Ansible's main process loads this file; its workers have no terminal to ask."""
 
 
-_PROGRAM = "|".join(
-    r"""
-    ansible-playbook qm pct qmrestore vzdump ha-manager pve(?:sm|sr|sh|cm|um|node|ceph|version) pve-zsync zfs zpool ceph
-    pve-network-interface-pinning proxmox-boot-tool rbd lvremove lvextend dmsetup systemctl journalctl chronyc dkms dpkg
-    apt(?:-get|-mark|-cache)? ifreload ifup corosync-cfgtool pkill mv sed rm ssh
-    """.split()
+_PROGRAM = (
+    "ansible-playbook|qm|pct|qmrestore|vzdump|ha-manager|pve(?:sm|sr|sh|cm|um|node|ceph|version)|pve-zsync|zfs|zpool"
+    "|ceph|pve-network-interface-pinning|proxmox-boot-tool|rbd|lvremove|lvextend|dmsetup|systemctl|journalctl|chronyc"
+    "|dkms|dpkg|apt(?:-get|-mark|-cache)?|ifreload|ifup|corosync-cfgtool|pkill|mv|sed|rm|ssh"
 )
 _QUOTED = "'[^']*'|\"[^\"]*\""
 _COMMAND = rf"\(?(?:[A-Z_]+=\S* )*(?:{_PROGRAM}) (?:{_QUOTED}|\([^)]*\)|[^).,]|[.,](?=\S))*"
