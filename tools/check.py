@@ -286,7 +286,9 @@ def _molecule() -> Iterator[Step]:
 
 def _package() -> Iterator[Step]:
     archive = _pytest("the archive: pytest tests/system/package", "system/package")
-    yield replace(archive, command=(*archive.command, "--numprocesses", "2", "--dist", "loadfile"), beside=240)
+    chosen = ("-m", "not long") if os.environ.get("WITHOUT_LONG") else ()
+    spread = ("--numprocesses", "2", "--dist", "loadfile")
+    yield replace(archive, command=(*archive.command, *spread, *chosen), beside=240)
     rulebooks = _pytest("ansible-rulebook: pytest tests/system/rulebooks", "system/rulebooks")
     yield replace(rulebooks, nothing=rulebooks_why_not(), beside=45)
     yield Step(
