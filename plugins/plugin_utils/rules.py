@@ -27,7 +27,10 @@ class CustomRule:
     expression: Any
 
     def findings(self, snapshot: Mapping[str, Any]) -> Iterator[Finding]:
-        """:raises Invalid: the expression does not fit the cluster snapshot."""
+        """Yield what the rule finds in a cluster snapshot.
+
+        :raises Invalid: the expression does not fit the cluster snapshot.
+        """
         from jmespath.exceptions import JMESPathError
 
         try:

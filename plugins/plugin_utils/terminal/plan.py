@@ -237,7 +237,7 @@ def _step_lines(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
 
 
 def _step_cells(row: Mapping[str, Any]) -> tuple[str, ...]:
-    """:param row: see :func:`steps`."""
+    """Return the cells of the table for a row of :func:`steps`."""
     note = ""
     if row["skipped"]:
         note = row["what"]

@@ -45,9 +45,11 @@ if isinstance(sys.stdout, io.TextIOWrapper):
 
 
 class Terminal(Report):
-    """:ivar moving: the rows that were running when they were shown last.
+    """Prints the plan, the warnings and the progress of one task.
 
-    :ivar speaking: a line is being handed to Ansible. :ivar afterwards: to be called when that is done.
+    :ivar moving: the rows that were running when they were shown last.
+    :ivar speaking: whether a line is being handed to Ansible.
+    :ivar afterwards: the function to call when that is done.
     """
 
     def __init__(self, cluster: str | None = None) -> None:

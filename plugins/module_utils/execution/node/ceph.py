@@ -25,8 +25,6 @@ from ...model.cluster.ceph import (
 )
 from .host import Host, usable_host
 
-__all__ = ["CEPH", "WAIT", "LiveCeph", "Objection", "read_ceph", "read_ceph_of"]
-
 CEPH = ("timeout", "60", "ceph", "-c", "/etc/pve/ceph.conf")
 """The start of a ``ceph`` command that also works on nodes without daemons.
 

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The storages and services that a node has. One that an update removes is not listed as broken, but not at all."""
+"""Finds the storages and services that a node no longer lists after its update."""
 
 from __future__ import annotations
 

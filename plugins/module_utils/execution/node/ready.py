@@ -24,6 +24,7 @@ from ...common.ignoring import log_ignored
 from ...common.propstring import natural_sort_key, parse_bool
 from ...common.quantity import and_more, singular_or_plural
 from ...common.spelling import suggest_name, unknown_node_message
+from ...model.cluster.ceph import WAIT, Objection
 from ...model.ha.maintenance import parse_maintenance
 from ...model.replication.jobs import ReplicationJob
 from ...model.software.version import is_older_version
@@ -32,7 +33,7 @@ from ...work.engine import wait
 from ..common_options import build_request, unique_names
 from ..rights import read_rights, require_privileges
 from .busy import check_of, describe_tasks, tasks_needing
-from .ceph import WAIT, Objection, read_ceph
+from .ceph import read_ceph
 from .host import Host
 from .quorum import has_quorum, quorum_losses
 

@@ -104,8 +104,8 @@ def require_idle(session: Session, node: str) -> list[str]:
         return [f"It is unknown whether tasks were running on {node}, because Sys.Audit on / is missing."]
     if not wait(is_idle, clock, clock.monotonic() + SHORT_TASK_S, 5.0, lambda: f"{node}: {describe_tasks(busy)}"):
         raise Blocked(
-            f"{node} cannot reboot, because {describe_tasks(busy)}. Wait for that,"
-            f" such as with pve.mobility.cluster_ready (without: [{node}], and a timeout).",
+            f"{node} cannot reboot, because {describe_tasks(busy)}. Run this again when that has finished. To wait for"
+            f" it, first run pve.mobility.cluster_ready with a timeout and without: [{node}].",
             tasks=[task.upid for task in busy],
         )
     return []

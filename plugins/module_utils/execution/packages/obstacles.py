@@ -19,7 +19,11 @@ CEPH_PACKAGES = ("ceph-base", "ceph-osd", "ceph-mon", "ceph-mgr", "ceph-mds", "c
 
 @dataclass(frozen=True, slots=True)
 class Obstacle:
-    """:ivar check: the entry of ``accept_checks`` that accepts it. :ivar message: sentences with cause and fix."""
+    """A reason why an upgrade would stop halfway.
+
+    :ivar check: the entry of ``accept_checks`` that accepts it.
+    :ivar message: the cause and its fix, as sentences.
+    """
 
     check: str
     message: str
