@@ -37,6 +37,30 @@ class Clock:
             time.sleep(seconds / self.speed)
 
 
+class ClockWithChore(Clock):
+    """Does a chore after each sleep, and so during every wait. The chore may wait too."""
+
+    def __init__(self, clock: Clock, chore: Callable[[], None]) -> None:
+        super().__init__(clock.speed)
+        self.announce = clock.announce
+        self._clock = clock
+        self._chore = chore
+        self._is_busy = False
+
+    def monotonic(self) -> float:
+        return self._clock.monotonic()
+
+    def sleep(self, seconds: float) -> None:
+        self._clock.sleep(seconds)
+        if self._is_busy:
+            return
+        self._is_busy = True
+        try:
+            self._chore()
+        finally:
+            self._is_busy = False
+
+
 def _speed_from_environment() -> float:
     try:
         speed = float(os.environ.get(SPEED_VARIABLE, "1"))

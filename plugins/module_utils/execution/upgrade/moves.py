@@ -37,6 +37,7 @@ from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
 from ..snapshot.link_speeds import with_link_speeds
 from . import staying
 from .effect import old_vms
+from .meanwhile import guests_running_if_long
 from .readiness import wait_for_moves, wait_for_tasks, wait_until_listed
 from .request import GUESTS_CHECK
 from .run import UpgradeRun
@@ -73,7 +74,9 @@ def drain_nodes(run: UpgradeRun, names: Sequence[str], plan: Plan | None) -> Non
             if error.details.get("casualties"):
                 raise
             # A backup that started meanwhile may lock a guest for longer than a move waits.
-            if not wait_for_tasks(run.task, names) and not _failed_only_by_new_guests(error):
+            with guests_running_if_long(run):
+                has_waited = wait_for_tasks(run.task, names)
+            if not has_waited and not _failed_only_by_new_guests(error):
                 raise
             wait_until_listed(run.task, _guests_still_active(error))
     for name in names:

@@ -20,6 +20,7 @@ from ..packages.run import run as run_packages
 from . import staying
 from .baseline import require_healthy_as_before
 from .effect import note_outstanding
+from .meanwhile import guests_running_if_long
 from .node_health import remember_health, require_health_restored, require_modules
 from .readiness import RESTART_CHECKS, probe_node, require_dispensable, wait_for_tasks
 from .run import UpgradeRun
@@ -141,9 +142,10 @@ def _restart_is_due(run: UpgradeRun, name: str) -> bool:
     if _has_restarted(run, name):
         return False
     # Either of the two may take long enough for the other to be out of date.
-    require_dispensable(run.task, run.progress.open, RESTART_CHECKS)
-    while wait_for_tasks(run.task, [name]):
+    with guests_running_if_long(run):
         require_dispensable(run.task, run.progress.open, RESTART_CHECKS)
+        while wait_for_tasks(run.task, [name]):
+            require_dispensable(run.task, run.progress.open, RESTART_CHECKS)
     require_modules(run, name)
     require_no_guests(run.session, name, but=node.staying)
     if node.staying and "restart" in run.request.hooks:

@@ -23,6 +23,7 @@ from ..packages.job import FAILED_ON
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
 from . import batches, drain_hooks, guests, moves, service, staying, versions
 from .baseline import remember_faults, require_healthy_as_before
+from .meanwhile import guests_running_if_long
 from .readiness import (
     ALL_BUT_CEPH,
     RESTART_CHECKS,
@@ -169,9 +170,10 @@ def _resume_round(run: UpgradeRun) -> None:
             for name in names:
                 require_healthy_as_before(run, name, [], timeout=run.request.back_timeout)
             versions.require_offered(run, [name for name in names if not progress.nodes[name].modified])
-            wait_for_tasks(task, names)
-            if any(progress.nodes[name].empties for name in names):
-                require_dispensable(task, progress.open, RESTART_CHECKS)
+            with guests_running_if_long(run):
+                wait_for_tasks(task, names)
+                if any(progress.nodes[name].empties for name in names):
+                    require_dispensable(task, progress.open, RESTART_CHECKS)
             guests.remember_running(run, names)
 
 
@@ -201,7 +203,8 @@ def allow_restarts(run: UpgradeRun) -> None:
     progress = run.progress
     for name in progress.nodes_at(NodeStep.RESTART):
         with run.failing(name):
-            wait_for_tasks(run.task, [name])
+            with guests_running_if_long(run):
+                wait_for_tasks(run.task, [name])
             # If the plan has not foreseen this restart, the next run empties the node.
             foreseen = progress.nodes[name].empties
             progress.nodes[name].empties = True
@@ -213,7 +216,8 @@ def allow_restarts(run: UpgradeRun) -> None:
             service.handle_onboot(run, name)
     if names := progress.nodes_at(NodeStep.RESTART):
         with run.failing(*names):
-            require_dispensable(run.task, progress.open, RESTART_CHECKS)
+            with guests_running_if_long(run):
+                require_dispensable(run.task, progress.open, RESTART_CHECKS)
             now = run.task.records.now()
             for name in names:
                 progress.nodes[name].restarted_at = progress.nodes[name].restarted_at or now

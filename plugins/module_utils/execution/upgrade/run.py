@@ -7,11 +7,11 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
-from functools import cached_property
+from functools import cached_property, partial
 from pathlib import Path
 from typing import Any
 
-from ...api.clock import Clock
+from ...api.clock import ClockWithChore
 from ...api.errors import ApiError, Conflict, Invalid, MobilityError
 from ...api.session import Session
 from ...common.codec import Malformed
@@ -111,7 +111,7 @@ class UpgradeRun:
     def __init__(self, task: UpgradeTask, lease: Lease, progress: UpgradeProgress) -> None:
         self.task, self.lease, self.progress = task, lease, progress
         self.session, self.request, self.host = task.session, task.request, task.host
-        self.session.clock = _RenewingClock(self.session.clock, lease)
+        self.session.clock = ClockWithChore(self.session.clock, partial(_renew, lease))
 
     @cached_property
     def journal(self) -> dict[str, Any]:
@@ -224,29 +224,11 @@ class UpgradeRun:
             self.fail(names, error.message, error.kind)
 
 
-class _RenewingClock(Clock):
-    """Renews the lease during every wait, and so ends the wait of a run that was cancelled or has lost its record."""
-
-    def __init__(self, clock: Clock, lease: Lease) -> None:
-        super().__init__(clock.speed)
-        self.announce = clock.announce
-        self._clock = clock
-        self._lease = lease
-        self._renewing = False
-
-    def monotonic(self) -> float:
-        return self._clock.monotonic()
-
-    def sleep(self, seconds: float) -> None:
-        self._clock.sleep(seconds)
-        if self._renewing or not self._lease.record.lease_until:
-            return
-        self._renewing = True
-        try:
-            with ignoring(ApiError):
-                self._lease.keep_alive()
-        finally:
-            self._renewing = False
+def _renew(lease: Lease) -> None:
+    """Renew the lease during a wait, and so end the wait of a run that was cancelled or has lost its record."""
+    if lease.record.lease_until:
+        with ignoring(ApiError):
+            lease.keep_alive()
 
 
 def progress_of(record: WorkRecord) -> UpgradeProgress:

@@ -99,10 +99,7 @@ def _missing_noout(run: UpgradeRun, name: str) -> list[str]:
 
 def return_to_service(run: UpgradeRun, names: Sequence[str]) -> None:
     """Undo all that keeps the nodes out of service, and start the guests that were shut down."""
-    _set_maintenance_together(run, [name for name in names if run.progress.nodes[name].maintenance], False)
-    for name in names:
-        run.progress.nodes[name].maintenance = False
-    run.save()
+    end_maintenance(run, names)
     failure = start_guests(run, names)
     for name in names:
         restore_onboot(run, name)
@@ -113,6 +110,14 @@ def return_to_service(run: UpgradeRun, names: Sequence[str]) -> None:
     run.save()
     if failure:
         raise TaskFailed(f"{failure.rstrip('.')}. Fix that, or accept it with accept_checks={GUESTS_CHECK}.")
+
+
+def end_maintenance(run: UpgradeRun, names: Sequence[str]) -> None:
+    """Turn off HA maintenance mode where the upgrade has turned it on."""
+    _set_maintenance_together(run, [name for name in names if run.progress.nodes[name].maintenance], False)
+    for name in names:
+        run.progress.nodes[name].maintenance = False
+    run.save()
 
 
 def start_guests(run: UpgradeRun, names: Sequence[str], but: Collection[int] = ()) -> str:

@@ -205,13 +205,14 @@ def start_early(run: UpgradeRun) -> None:
         in_maintenance = node.maintenance or any(item.name == name and item.maintenance for item in seen.nodes)
         held = {guest.vmid for guest in seen.guests if guest.vmid in vmids and guest.managed and in_maintenance}
         is_healthy = node.step is NodeStep.VERIFY and not node.failure and bool(node.staying) and not held
-        if is_healthy or (node.failure and _has_not_restarted(run, name)):
+        if is_healthy or (node.failure and awaits_reboot(run, name)):
             # After a failure, the return to service tries again, and fails with the cause.
             with ignoring(ApiError):
                 service.start_guests(run, [name], but=held)
 
 
-def _has_not_restarted(run: UpgradeRun, name: str) -> bool:
+def awaits_reboot(run: UpgradeRun, name: str) -> bool:
+    """Return whether the reboot of the node is due, and has not begun."""
     node = run.progress.nodes[name]
     seen = probe_node(run.task, name, but=node.staying)
     is_waiting = (

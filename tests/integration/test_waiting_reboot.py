@@ -1,0 +1,112 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Guests that were shut down for their node do not stay off while its reboot waits."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.bench.least_outage import outages
+from tests.helpers.inprocess import Killed
+from tests.helpers.lab_host import LabHost
+from tests.helpers.upgrade_job import Job, operator_state, outdated, records
+from tests.helpers.wire import connected, scratch
+from tests.integration.test_idle_reboot import begin
+from tests.integration.test_running_tasks import hold
+from tests.integration.ways_case import WITH_DONGLE, hardware, start, tasks
+
+HOUR = 3600
+PLAIN_REBOOT_S = 600
+"""More than the installation, the short wait and the reboot take together."""
+
+
+def upgrade(lab, step="", event=lambda: None, **variables):
+    """Upgrade pve1. The event happens once, before the step."""
+    due = [event]
+
+    def before_step(name, _node):
+        if name == step and due:
+            due.pop()()
+
+    with scratch(), connected(lab):
+        return Job(lab, nodes=["pve1"], pinned="stop", homing="end", before_step=before_step, **variables).run()
+
+
+def restore_on(lab, seconds=HOUR):
+    return begin(lab, "pve1", "qmrestore", "300", seconds=seconds)
+
+
+@pytest.mark.parametrize("settings", [{}, {"onboot": 1}, {"ha": True}, {"type": "ct", "dev0": "/dev/ttyUSB0"}])
+@pytest.mark.parametrize("step", ["allow_restarts", "restart"])
+def test_guests_run_while_a_task_delays_the_reboot(step, settings):
+    guest = {"disk": "nas:1G", **settings} if "type" in settings else WITH_DONGLE | settings
+    lab, begun = start({105: guest, 110: {"disk": "nas:1G", "ha": True}}), []
+    before = hardware(lab), operator_state(lab)
+    assert not upgrade(lab, step, lambda: begun.append(restore_on(lab)), keep_stopped=True).error
+    assert begun[0].exitstatus == "OK"
+    assert outages(lab)[105] < PLAIN_REBOOT_S
+    assert (hardware(lab), operator_state(lab)) == before
+    assert "pve1" not in outdated(lab) and not records(lab)
+
+
+def test_a_short_task_costs_no_second_shutdown():
+    lab = start({105: WITH_DONGLE})
+    assert not upgrade(lab, "allow_restarts", lambda: restore_on(lab, 90)).error
+    assert len(tasks(lab, "qmshutdown", 105)) == 1
+
+
+def test_a_locked_guest_starts_when_it_is_free_and_delays_no_other():
+    lab = start({105: WITH_DONGLE, 106: WITH_DONGLE})
+
+    def back_up():
+        hold(lab, 105, "vzdump", "105", "backup", 1000)
+        restore_on(lab)
+
+    assert not upgrade(lab, "allow_restarts", back_up).error
+    assert outages(lab)[106] < PLAIN_REBOOT_S < outages(lab)[105] < PLAIN_REBOOT_S + 1000
+
+
+def test_guests_run_while_ceph_delays_the_reboot():
+    lab = start({105: WITH_DONGLE}, ceph={"recovery": "20m"})
+
+    def reboot_another_node():
+        LabHost(lab.cluster, "pve3").read("systemctl", "reboot")
+        lab.advance(200)
+
+    began = lab.engine.now
+    assert not upgrade(lab, "allow_restarts", reboot_another_node).error
+    assert lab.engine.now - began > 1200 and outages(lab)[105] < PLAIN_REBOOT_S + 200
+
+
+def test_maintenance_mode_stays_on_if_its_end_would_bring_guests_back():
+    rules = {"home": {"type": "node-affinity", "resources": "vm:110", "nodes": "pve1"}}
+    guests = {105: WITH_DONGLE, 106: WITH_DONGLE | {"ha": True}, 110: {"disk": "nas:1G", "ha": True}}
+    lab = start(guests, ha={"rules": rules})
+    before = hardware(lab)
+    assert not upgrade(lab, "allow_restarts", lambda: restore_on(lab)).error
+    assert len(tasks(lab, "qmigrate", 110)) == 2
+    assert outages(lab)[105] < PLAIN_REBOOT_S and hardware(lab) == before
+
+
+@pytest.mark.parametrize("settings", [{}, {"ha": True}])
+def test_guests_run_after_the_wait_has_timed_out_and_the_next_run_finishes(settings):
+    lab = start({105: WITH_DONGLE | settings})
+    before = hardware(lab), operator_state(lab)
+    assert upgrade(lab, "allow_restarts", lambda: restore_on(lab), backup_timeout="10m").error
+    assert hardware(lab) == before[0]
+    assert not upgrade(lab).error
+    assert outages(lab)[105] < PLAIN_REBOOT_S
+    assert (hardware(lab), operator_state(lab)) == before
+
+
+def test_guests_run_while_a_resumed_upgrade_waits():
+    lab = start({105: WITH_DONGLE})
+
+    def kill():
+        raise Killed
+
+    with pytest.raises(Killed):
+        upgrade(lab, "start_installation", kill)
+    restore_on(lab)
+    assert not upgrade(lab, take_over=True).error
+    assert outages(lab)[105] < PLAIN_REBOOT_S
