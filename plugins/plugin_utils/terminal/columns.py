@@ -16,9 +16,12 @@ WIDTH = max(_NARROWEST, shutil.get_terminal_size((_WITHOUT_TERMINAL, 40)).column
 """The columns of the terminal. Ansible's main process loads this file; its workers have no terminal to ask."""
 
 
+_ALSO_A_STORAGE = r"(?<!storage )(?:zfs|ceph|rbd)(?! (?:is|has|on|of|and|or|to|in|lacks|does|cannot|\(\w+\))\b)"
+"""Matches programs whose names people also give to storages, unless the sentence speaks of a storage."""
 _PROGRAM = (
-    "ansible-playbook|qm|pct|qmrestore|vzdump|ha-manager|pve(?:sm|sr|sh|cm|um|node|ceph|version)|pve-zsync|zfs|zpool"
-    "|ceph|pve-network-interface-pinning|proxmox-boot-tool|rbd|lvremove|lvextend|dmsetup|systemctl|journalctl|chronyc"
+    "ansible-playbook|qm|pct|qmrestore|vzdump|ha-manager|pve(?:sm|sr|sh|cm|um|node|ceph|version)|pve-zsync|zpool"
+    f"|{_ALSO_A_STORAGE}|pve-network-interface-pinning|proxmox-boot-tool|lvremove|lvextend|dmsetup|systemctl"
+    "|journalctl|chronyc"
     "|dkms|dpkg|apt(?:-get|-mark|-cache)?|ifreload|ifup|corosync-cfgtool|pkill|mv|sed|rm|ssh"
 )
 _QUOTED = "'[^']*'|\"[^\"]*\""
@@ -49,9 +52,18 @@ def fit(text: str, width: int) -> Iterator[str]:
 def table(rows: Sequence[Sequence[str]], width: int) -> Iterator[list[str]]:
     """Yield the lines of each row, in aligned columns. Columns that only have a heading are left out."""
     columns = [column for column in zip(*rows, strict=True) if any(column[1:])]
-    widths = fitted([max(map(len, column)) for column in columns], width - 1)
+    widths = fitted([max(map(len, column)) for column in columns], width - 1, list(map(_longest_word, columns)))
     for cells in zip(*columns, strict=True):
         yield [f" {line}" for line in table_row(cells, widths)]
+
+
+def _longest_word(cells: Sequence[str]) -> int:
+    return max(len(word) for cell in cells for word in cell.split())
+
+
+def is_unbroken(rows: Sequence[Sequence[str]], width: int) -> bool:
+    """Return whether :func:`table` needs only one line for each row."""
+    return all(len(lines) == 1 for lines in table(rows, width))
 
 
 def wrapped(text: str, width: int, first: str = "", others: str = "") -> list[str]:
@@ -68,9 +80,13 @@ def table_row(cells: Sequence[str], widths: Sequence[int]) -> Iterator[str]:
         yield f" {text}".rstrip()
 
 
-def fitted(widths: Sequence[int], width: int) -> list[int]:
-    """Return the widths of the columns of :func:`table_row`, the widest narrowed until a row fits."""
+def fitted(widths: Sequence[int], width: int, words: Sequence[int] = ()) -> list[int]:
+    """Return the widths of the columns of :func:`table_row`, the widest narrowed until a row fits.
+
+    :param words: the length of the longest word of each column. Words are only broken if nothing else helps.
+    """
     found = list(widths)
     while sum(found) + 2 * len(found) - 1 > width:
-        found[found.index(max(found))] -= 1
+        narrowable = [index for index, word in enumerate(words) if found[index] > word] or range(len(found))
+        found[max(narrowable, key=found.__getitem__)] -= 1
     return found

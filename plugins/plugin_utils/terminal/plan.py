@@ -292,7 +292,7 @@ def drain_lines(plan: Mapping[str, Any], number: int | None = None) -> Iterator[
         sent = size(step["bytes"]) if len(steps) > 1 else _sent(plan, step["bytes"])
         head += f": {format_count(len(moves), 'guest')} → {_targets(moves)}, {sent}, {about(step['seconds'], plan)}"
     else:
-        head += ": no guests to migrate"
+        head += ": no guest can migrate" if any(stay["fate"] == "holds" for stay in stays) else ": no guests to migrate"
     yield head, None
     yield from guest_lines(moves, stays, WIDTH)
     yield from ((f"  {text}", "yellow") for text in shared_nodes(moves)[:ROWS])
