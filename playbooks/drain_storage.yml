@@ -41,7 +41,7 @@
         notify_subject: "{{ variables.given.storage | default('') }}"
         notify_failed: "{{ not notify_finished }}"
         notify_text: >-
-          {{ drain_storage_run.msg if drain_storage_run.msg is defined else 'it was not emptied'
+          {{ drain_storage_run.msg if drain_storage_run.msg is defined else 'it was not drained'
              if drain_storage_result is not defined else 'it is empty' if drain_storage_result.empty
              else 'it is not empty, see the report' }}
   tasks:
