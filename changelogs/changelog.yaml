@@ -1410,6 +1410,8 @@ releases:
         a volume.
       - rolling_upgrade - guests that are on each other's home return by way of a
         third node.
+      - rolling_upgrade - guests that were shut down stayed off while the reboot waited
+        for a backup or for Ceph. After two minutes they now run again until the reboot.
       - rolling_upgrade - the shutdown of a router or of the controller left the guests
         of a node off. With ``pinned=auto``, the node now shuts its guests down and
         reboots as one step.

@@ -61,7 +61,7 @@ def test_a_guest_that_was_shut_down_runs_while_a_later_copy_delays_the_reboot(cl
     boot, before = judge.boot_id(node), judge.guests()[SERVER]
     user.grant_for("rolling_upgrade", "pinned=stop", "ha")
 
-    copy = f"systemd-run qm disk move {ARCHIVE} virtio0 {THERE} --bwlimit {BWLIMIT} && sleep 30"
+    copy = f"systemd-run qm disk move {ARCHIVE} virtio0 {THERE} --bwlimit {BWLIMIT * 2 // 3} && sleep 30"
     hook = user.write("copy.yml", [{"ansible.builtin.shell": copy, "delegate_to": "{{ rolling_upgrade_host }}"}])
     user.run(f"rolling_upgrade -e auto=true -e nodes={node} -e restart_only=true -e pinned=stop -e before={hook}")
 

@@ -15,6 +15,7 @@ from tests.integration.test_idle_reboot import begin
 from tests.integration.test_running_tasks import hold
 from tests.integration.ways_case import WITH_DONGLE, hardware, start, tasks
 
+STOP = {"nodes": ["pve1"], "pinned": "stop", "homing": "end"}
 HOUR = 3600
 PLAIN_REBOOT_S = 600
 """More than the installation, the short wait and the reboot take together."""
@@ -29,7 +30,7 @@ def upgrade(lab, step="", event=lambda: None, **variables):
             due.pop()()
 
     with scratch(), connected(lab):
-        return Job(lab, nodes=["pve1"], pinned="stop", homing="end", before_step=before_step, **variables).run()
+        return Job(lab, **STOP | variables, before_step=before_step).run()
 
 
 def restore_on(lab, seconds=HOUR):
@@ -42,8 +43,9 @@ def test_guests_run_while_a_task_delays_the_reboot(step, settings):
     guest = {"disk": "nas:1G", **settings} if "type" in settings else WITH_DONGLE | settings
     lab, begun = start({105: guest, 110: {"disk": "nas:1G", "ha": True}}), []
     before = hardware(lab), operator_state(lab)
-    assert not upgrade(lab, step, lambda: begun.append(restore_on(lab)), keep_stopped=True).error
-    assert begun[0].exitstatus == "OK"
+    done = upgrade(lab, step, lambda: begun.append(restore_on(lab)), keep_stopped=True)
+    assert not done.error and begun[0].exitstatus == "OK"
+    assert done.report["totals"]["outage_s"] == pytest.approx(outages(lab)[105], rel=0.15)
     assert outages(lab)[105] < PLAIN_REBOOT_S
     assert (hardware(lab), operator_state(lab)) == before
     assert "pve1" not in outdated(lab) and not records(lab)
@@ -66,6 +68,39 @@ def test_a_locked_guest_starts_when_it_is_free_and_delays_no_other():
     assert outages(lab)[106] < PLAIN_REBOOT_S < outages(lab)[105] < PLAIN_REBOOT_S + 1000
 
 
+def move_disk_of(lab, vmid):
+    """It takes over half an hour, and its VM shows no lock."""
+    return lab.post(f"/nodes/pve1/qemu/{vmid}/move_disk", {"disk": "scsi0", "storage": "tank", "bwlimit": 256})
+
+
+@pytest.mark.parametrize("step", ["allow_restarts", "end_round"])
+def test_ha_is_not_asked_to_start_a_vm_whose_disk_is_being_moved(step):
+    lab = start({106: WITH_DONGLE | {"ha": True}})
+    done = upgrade(lab, step, lambda: move_disk_of(lab, 106))
+    lab.advance(HOUR)
+    if step == "end_round":
+        assert "by a disk move" in done.error
+        done = upgrade(lab)
+    assert not done.error and hardware(lab)[106][:2] == ("pve1", True)
+    assert {task["status"] for task in tasks(lab, "qmstart", 106)} == {"OK"}
+
+
+def test_the_guests_of_a_node_that_is_back_do_not_wait_for_another_node():
+    nodes = {"pve1": {"usb": ["0529:0001"]}, "pve2": {"usb": ["0529:0001"]}, "pve3": {}, "pve4": {}, "pve5": {}}
+    lab = start({105: WITH_DONGLE, 107: WITH_DONGLE | {"node": "pve2"}}, nodes=nodes)
+    restarts = []
+
+    def before_step(step, node):
+        if step == "restart":
+            restarts.append(node)
+            if len(restarts) == 2:
+                begin(lab, node, "qmrestore", "300", seconds=HOUR)
+
+    with scratch(), connected(lab):
+        Job(lab, **STOP | {"nodes": ["pve1", "pve2"]}, parallel_nodes=2, before_step=before_step).succeed()
+    assert outages(lab).keys() == {105, 107} and max(outages(lab).values()) < PLAIN_REBOOT_S
+
+
 def test_guests_run_while_ceph_delays_the_reboot():
     lab = start({105: WITH_DONGLE}, ceph={"recovery": "20m"})
 
@@ -83,8 +118,9 @@ def test_maintenance_mode_stays_on_if_its_end_would_bring_guests_back():
     guests = {105: WITH_DONGLE, 106: WITH_DONGLE | {"ha": True}, 110: {"disk": "nas:1G", "ha": True}}
     lab = start(guests, ha={"rules": rules})
     before = hardware(lab)
-    assert not upgrade(lab, "allow_restarts", lambda: restore_on(lab)).error
-    assert len(tasks(lab, "qmigrate", 110)) == 2
+    done = upgrade(lab, "allow_restarts", lambda: restore_on(lab))
+    assert not done.error and len(tasks(lab, "qmigrate", 110)) == 2
+    assert outages(lab)[106] > HOUR and done.text.count("106 vm106 cannot start in HA maintenance mode") == 1
     assert outages(lab)[105] < PLAIN_REBOOT_S and hardware(lab) == before
 
 

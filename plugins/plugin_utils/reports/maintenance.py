@@ -258,7 +258,7 @@ def left_by(plan: Mapping[str, Any]) -> list[dict[str, Any]]:
 
 
 def _state_of_stopped(guest: Mapping[str, Any]) -> str:
-    if not guest.get("outage_s"):
+    if guest["state"] == "stopped" or not guest.get("outage_s"):
         return str(guest["state"])
     boot = f"booted in {format_duration(guest['boot_s'])}" if guest.get("boot_s") else "boot not seen"
     return f"{guest['state']} after {format_duration(guest['outage_s'])}, {boot}"

@@ -109,7 +109,7 @@ argument_specs:
       rolling_upgrade_pinned:
         description:
           - What to do with running guests that cannot migrate. V(fail) stops before anything is changed. V(stop) shuts them
-            down while their node is upgraded. V(skip) does not upgrade their node.
+            down while their node is upgraded, except while its reboot has to wait. V(skip) does not upgrade their node.
           - V(auto) migrates them in any way that is safe and shorter. The others are only down while their node reboots.
         type: str
         choices: [fail, auto, stop, skip]

@@ -44,7 +44,9 @@ def add_facts(journal: dict[str, Any], facts: Mapping[str, Any]) -> None:
     if "moves" in facts:
         moves = [move for move in moves if move["state"] == "moved"]
         moves += [move for move in facts["moves"] if move["state"] != "there" and move not in moves]
-    stopped = {row["vmid"]: row for row in (*known.get("stopped", ()), *facts.get("stopped", ()))}
+    stopped: dict[int, dict[str, Any]] = {}
+    for row in (*known.get("stopped", ()), *facts.get("stopped", ())):
+        stopped[row["vmid"]] = {**stopped.get(row["vmid"], {}), **row}
     if facts.get("state") == "done":
         stopped = {vmid: {**row, "state": "started again"} for vmid, row in stopped.items()}
     lists = {

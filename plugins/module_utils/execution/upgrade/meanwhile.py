@@ -1,8 +1,8 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Lets the guests that were shut down for a node run again while its reboot has to wait.
+"""Lets the guests that were shut down for a round run again while a reboot has to wait.
 
-From then on they are guests that stay: the node shuts them down as part of its reboot.
+If their own node has yet to reboot, they stay from then on: the node shuts them down as part of its reboot.
 """
 
 from __future__ import annotations
@@ -11,13 +11,17 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from ...api.clock import ClockWithChore
-from ...api.errors import ApiError
+from ...api.errors import ApiError, Blocked
+from ...api.task_list import cluster_tasks
+from ...common.grouped import group_by_key
 from ...common.ignoring import ignoring
 from ...common.quantity import format_short_list
 from ...model.cluster.resources import Guest
+from ...model.cluster.task_types import Reach, reach_of
 from ...model.ha.maintenance import parse_maintenance
 from ...planning.upgrade.progress import NodeStep
 from . import service, staying
+from .baseline import require_healthy_as_before
 from .run import UpgradeRun
 
 SHORT_WAIT_S = 120.0
@@ -26,19 +30,17 @@ SHORT_WAIT_S = 120.0
 
 @contextmanager
 def guests_running_if_long(run: UpgradeRun) -> Iterator[None]:
-    """Start the guests of the nodes that have yet to reboot, once the block has waited for ``SHORT_WAIT_S``."""
+    """Start the guests that were shut down, once the block has waited for ``SHORT_WAIT_S``."""
     clock = run.session.clock
     long_from = clock.monotonic() + SHORT_WAIT_S
-    tried: set[int] = set()
+    starter = _Starter(run)
 
     def start_guests() -> None:
         if clock.monotonic() < long_from:
             return
         for name in run.progress.open:
             with ignoring(ApiError):
-                if guests := _guests_that_can_start(run, name, tried):
-                    _start(run, name, guests)
-                    tried.update(guest.vmid for guest in guests)
+                starter.start_what_can_run(name)
 
     run.session.clock = ClockWithChore(clock, start_guests)
     try:
@@ -47,36 +49,86 @@ def guests_running_if_long(run: UpgradeRun) -> Iterator[None]:
         run.session.clock = clock
 
 
+class _Starter:
+    """Tries each guest once, as soon as nothing keeps it off."""
+
+    def __init__(self, run: UpgradeRun) -> None:
+        self._run = run
+        self._tried: set[int] = set()
+        self._named: set[int] = set()
+
+    def start_what_can_run(self, name: str) -> None:
+        run = self._run
+        vmids = _shut_down_for(run, name) - self._tried
+        if not vmids:
+            return
+        reboot_is_ahead = run.progress.nodes[name].step is NodeStep.DRAIN or staying.awaits_reboot(run, name)
+        if not reboot_is_ahead and not _is_back(run, name):
+            return
+        guests = [guest for guest in run.task.resources().guests if guest.vmid in vmids]
+        obstacles = _obstacles(run, name, guests, reboot_is_ahead)
+        self._name_those_that_stay_off(name, [guest for guest in guests if guest.vmid in obstacles], obstacles)
+        if free := [guest for guest in guests if guest.vmid not in obstacles]:
+            _start(run, name, free, reboot_is_ahead)
+            self._tried.update(guest.vmid for guest in free)
+
+    def _name_those_that_stay_off(self, name: str, guests: list[Guest], obstacles: dict[int, str]) -> None:
+        unnamed = [guest for guest in guests if guest.vmid not in self._named]
+        for why, labels in group_by_key((obstacles[guest.vmid], guest.label) for guest in unnamed).items():
+            self._run.warn(name, f"A reboot has to wait, but {format_short_list(labels)} cannot start {why}.")
+        self._named.update(obstacles)
+
+
 def _shut_down_for(run: UpgradeRun, name: str) -> set[int]:
     return {debt.vmid for debt in run.lease.record.stopped if debt.node == name}
 
 
-def _guests_that_can_start(run: UpgradeRun, name: str, tried: set[int]) -> list[Guest]:
-    """Return the guests to start now. One that a task has locked gets its turn later."""
-    vmids = _shut_down_for(run, name) - tried
-    if not vmids:
-        return []
-    if run.progress.nodes[name].step is not NodeStep.DRAIN and not staying.awaits_reboot(run, name):
-        return []
-    guests = [guest for guest in run.task.resources().guests if guest.vmid in vmids and not guest.lock]
-    if any(guest.managed for guest in guests) and _must_stay_in_maintenance(run, name):
-        return [guest for guest in guests if not guest.managed]
-    return guests
+def _is_back(run: UpgradeRun, name: str) -> bool:
+    """Return whether a node that has rebooted, or need not, has its quorum, storages and services."""
+    node = run.progress.nodes[name]
+    has_left = node.step is NodeStep.VERIFY or (node.step is NodeStep.RESTART and node.restarted_at)
+    if node.failure or not has_left:
+        return False
+    with ignoring(Blocked):
+        booted_after = node.restarted_at or None
+        require_healthy_as_before(run, name, ["quorum"], booted_after=booted_after, without=run.progress.open)
+        return True
+    return False
 
 
-def _must_stay_in_maintenance(run: UpgradeRun, name: str) -> bool:
-    """Return whether maintenance mode is somebody else's, or its end would bring guests back to the node."""
+def _obstacles(run: UpgradeRun, name: str, guests: list[Guest], reboot_is_ahead: bool) -> dict[int, str]:
+    """Return by VMID why guests must not be started now. HA would try a guest that fails to start on other nodes."""
+    found = {}
+    if any(guest.managed for guest in guests) and (why := _why_maintenance_stays(run, name, reboot_is_ahead)):
+        found = {guest.vmid: f"in HA maintenance mode, which {why}" for guest in guests if guest.managed}
+    tasks = cluster_tasks(run.session.get).running()
+    busy = {task.vmid for task in tasks if reach_of(task.type, task.id) is not Reach.NONE}
+    locked = [guest.vmid for guest in guests if guest.lock or guest.vmid in busy]
+    return dict.fromkeys(locked, "before the task that works on it has ended") | found
+
+
+def _why_maintenance_stays(run: UpgradeRun, name: str, reboot_is_ahead: bool) -> str:
+    """Return why the maintenance mode of a node must not end now; empty if it may, or is off."""
     state = parse_maintenance(run.session.get("/cluster/ha/status/manager_status"), name)
-    return state.requested and (bool(state.to_return) or not run.progress.nodes[name].maintenance)
+    if not state.requested:
+        return ""
+    if not run.progress.nodes[name].maintenance:
+        return "somebody else has turned on"
+    if not reboot_is_ahead:
+        return "lasts until the node has passed all checks"
+    return "keeps other guests from returning before the reboot" if state.to_return else ""
 
 
-def _start(run: UpgradeRun, name: str, guests: list[Guest]) -> None:
+def _start(run: UpgradeRun, name: str, guests: list[Guest], reboot_is_ahead: bool) -> None:
     node = run.progress.nodes[name]
     vmids = {guest.vmid for guest in guests}
     labels = format_short_list([guest.label for guest in guests])
-    run.warn(name, f"Its reboot has to wait, so the upgrade starts {labels} until then.")
-    node.staying |= vmids
-    run.save()
+    if reboot_is_ahead:
+        run.warn(name, f"Its reboot has to wait, so the upgrade starts {labels} until then.")
+        node.staying |= vmids
+        run.save()
+    else:
+        run.say(name, f"is back, so the upgrade starts {labels} while another node has to wait")
     if node.maintenance and any(guest.managed for guest in guests):
         service.end_maintenance(run, [name])
     if failure := service.start_guests(run, [name], but=_shut_down_for(run, name) - vmids):

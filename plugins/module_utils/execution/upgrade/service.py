@@ -139,8 +139,7 @@ def start_guests(run: UpgradeRun, names: Sequence[str], but: Collection[int] = (
         if guest.vmid not in failed:
             started_at = run.task.records.now() - read_uptime(run.session, guest)
             outage_s = max(0, started_at - due[guest.vmid].since)
-            times = {"outage_s": outage_s, "boot_s": boots.get(guest.vmid)}
-            run.note(name, stopped=[guest_row(guest, "started again") | times])
+            _note_start(run, name, guest, outage_s, boots.get(guest.vmid))
         elif accepted:
             text = f"{guest.label} did not start again and stays off (accept_checks={GUESTS_CHECK})."
             run.note(name, stopped=[guest_row(guest, "stopped")], notes=[text])
@@ -149,6 +148,16 @@ def start_guests(run: UpgradeRun, names: Sequence[str], but: Collection[int] = (
     if failed and accepted:
         run.save(stopped=tuple(item for item in run.lease.record.stopped if item.vmid not in failed))
     return "" if accepted else failure
+
+
+def _note_start(run: UpgradeRun, name: str, guest: Guest, outage_s: int, boot_s: int | None) -> None:
+    """Give the report a guest that runs again. If it was down before, its times add up."""
+    rows = run.journal["nodes"].get(name, {}).get("stopped", ())
+    earlier: Mapping[str, Any] = next((row for row in rows if row["vmid"] == guest.vmid), {})
+    outage_s += earlier.get("outage_s", 0) + (earlier.get("boot_s") or 0)
+    run.note(name, stopped=[guest_row(guest, "started again") | {"outage_s": outage_s, "boot_s": boot_s}])
+    if guest.node != name:
+        run.warn(name, f"{guest.label} was shut down there, but runs on {guest.node} now. Check that it works there.")
 
 
 def _note_kills(run: UpgradeRun, guests: Sequence[Guest], debts: Mapping[int, RecordedGuest]) -> None:
