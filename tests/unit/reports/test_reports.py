@@ -109,7 +109,7 @@ def test_moving_guests_back_is_no_node() -> None:
         "",
         "Node Result",
         "pve1 done",
-        "homing 2 done",
+        "guests migrated back done",
     ]
     nodes[1]["state"] = "open"
     made = work_report.of_nodes("Upgrade", nodes)
