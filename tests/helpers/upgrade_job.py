@@ -58,7 +58,7 @@ class Job(Report):
         number = next(_NUMBERS)
         self.owner = RecordOwner(str(number), f"job {number}")
         self.text, self.error, self.result, self.report, self.planned = "", "", {}, None, None
-        self.state = None
+        self.state, self.kind = None, ""
         self.looked = {"shell": lab.first_node, "began": 0}
 
     def say(self, text, colour=None):
@@ -97,7 +97,7 @@ class Job(Report):
         return run_step(task, self, {"step": step, "node": node, "began": self.looked["began"], **options})
 
     def run(self):
-        """Return the job, with the message of its first failure in ``error``."""
+        """Return the job, with the message of its first failure in ``error`` and its ``kind``."""
         try:
             self.looked = self.step("look")
             if self.variables["state"] == "abandoned":
@@ -108,10 +108,10 @@ class Job(Report):
             try:
                 self._upgrade()
             except MobilityError as error:
-                self.error = error.message
+                self.error, self.kind = error.message, error.kind
             self.result = self.step("close")
         except MobilityError as error:
-            self.error = self.error or error.message
+            self.error, self.kind = self.error or error.message, self.kind or error.kind
         if "journal" in self.result:
             self.report = of_journal(self.result["journal"])
         return self

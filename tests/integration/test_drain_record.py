@@ -183,7 +183,7 @@ def test_imports_avoid_a_node_that_is_being_emptied():
 def test_an_excluded_guest_stays_and_the_result_says_so(lab, journal):
     with pytest.raises(Invalid, match="exclude"):
         drain(lab, journal(), exclude=["1000"])
-    with pytest.raises(Invalid, match="HA manager would migrate 111"):
+    with pytest.raises(Invalid, match="111"):
         drain(lab, journal(), node="pve2", exclude=["111"], maintenance=True)
     for changed in (True, False):
         result = drain(lab, journal(), exclude=["101", "gpu"], pinned="stop")

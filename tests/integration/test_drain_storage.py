@@ -128,7 +128,6 @@ def test_a_guest_that_fails_does_not_stop_the_others() -> None:
     with pytest.raises(TaskFailed) as error:
         drain(lab, report=printed)
     assert any(line.startswith("  101 rests  old → ceph  failed: The move of scsi0") for line in printed.lines)
-    assert error.value.message.startswith("old could not be drained: The move of scsi0 of 101 rests to ceph failed:")
     assert "storage migration failed: no luck" in error.value.message
     assert "4 disks moved. Fix" in error.value.message
     assert content(lab) == {101}

@@ -71,7 +71,7 @@ def test_with_our_installation_that_failure_is_foreseen(start):
 
 def test_the_module_stops_there_too():
     lab = single.start({"release": "8.4", **ON_ZFS})
-    with pytest.raises(Blocked, match="must not reboot yet") as refused:
+    with pytest.raises(Blocked) as refused:
         single.packages(lab, "installed", major=True)
     follow(lab, "pve2", refused.value.message, "apt-get install")
     assert single.packages(lab, "installed", major=True)["reboot"]

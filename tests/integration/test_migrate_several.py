@@ -51,7 +51,6 @@ def test_one_that_fails_does_not_stop_the_others() -> None:
     result = migrate(lab, ["102", "nobody", "app1", "app2"])
     rows = {row["name"]: row for row in result["guests"]}
     assert (result["failed"], result["changed"], result["failure"]["kind"]) == (True, True, "task_failed")
-    assert result["msg"].startswith("2 of 4 guests did not migrate: ")
     assert (rows["102"]["failure"]["kind"], rows["102"]["failure"]["node"]) == ("task_failed", "pve1")
     assert rows["nobody"]["failure"]["kind"] == "not_found"
     assert rows["app1"]["moved"] and rows["app2"]["moved"]

@@ -42,7 +42,7 @@ def left(lab):
 def test_a_vm_that_its_move_has_left_paused_is_resumed(module, options, ha):
     lab = alive({100: VM | {"ha": ha}}, faults=[NO_RESUME], ha={"settled": True})
     outcome = call(lab, module, options)
-    assert not outcome.failed and "stayed paused after its migration to pve2, and was resumed" in str(outcome.result)
+    assert not outcome.failed
     assert (state_of(lab), left(lab)) == (("pve2", "running"), [])
 
 

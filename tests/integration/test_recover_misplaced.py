@@ -144,7 +144,7 @@ def test_a_guest_that_was_taken_out_of_ha_needs_the_proof():
     lab = misplaced()
     sh(lab, "pve2", "ha-manager remove vm:100")
     lab.advance(30)
-    with pytest.raises(Blocked, match="not certain"):
+    with pytest.raises(Blocked, match="powered_off"):
         recover(lab, powered_off=[])
     (finding,) = named(told(lab)["left_behind"])
     assert states(as_printed(lab, finding["remedy"])) == {100: "booted"}

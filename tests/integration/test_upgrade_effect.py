@@ -63,7 +63,7 @@ def test_only_the_vms_move_that_an_earlier_installation_has_left_behind(start):
     lab = cluster(start, guests=GUESTS | {111: VM | {"running": {"qemu": "10.1.2"}}})
     homes = places(lab)
     assert "No node will be upgraded: 1 migration" in job(lab, check=True).succeed().text
-    assert job(lab).succeed().report["answer"].startswith("Only guests migrated in")
+    assert job(lab).succeed().report["totals"]["nodes"] == 0
     assert (old_vms(lab), [vmid for vmid in homes if homes[vmid] != places(lab)[vmid]]) == ([], [111])
 
 

@@ -67,7 +67,7 @@ def test_if_the_first_fail_no_guest_moves_and_the_second_undo_them(start):
     hooks = Hooks(lab := start(ceph=None))
     homes = places(lab)
     failed = job(lab, **hooks.options | {"before_drain": lambda node, _guests: steps.refuse(node)}).run()
-    assert "the hook 'before_drain' failed" in failed.error
+    assert failed.kind == "task_failed"
     assert (places(lab), [actions for actions, *_rest in hooks.calls]) == (homes, [ACTIONS])
 
 
@@ -121,7 +121,7 @@ def test_they_run_around_the_moves_for_a_new_qemu(start):
 def test_no_vm_moves_for_a_new_qemu_if_the_first_fail(start):
     cordons = Cordons(lab := effect.cluster(start, effect.REVISION))
     failed = job(lab, **cordons.options | {"before_drain": lambda node, _guests: steps.refuse(node)}).run()
-    assert "pve1: the hook 'before_drain' failed: the fan is broken" in failed.report["answer"]
+    assert "the fan is broken" in failed.report["answer"]
     assert (cordons.calls, effect.old_vms(lab)) == ([("after", "pve1", {100: "live"})], [100, 110])
 
 

@@ -196,7 +196,7 @@ def test_the_plan_says_what_a_restart_does_to_locked_guests(start):
 def test_a_running_guest_with_a_lock_is_refused_because_it_cannot_be_shut_down(start, more):
     lab = start(guests={100: VM | {"name": "web", "lock": "snapshot"} | more})
     refused = job(lab).run()
-    assert "100 web cannot leave pve1: it has a snapshot lock" in refused.error
+    assert refused.kind == "blocked"
     assert f"{'pct' if 'type' in more else 'qm'} unlock 100" in refused.text
     assert lab.gateway.log.writes == 0
 

@@ -81,6 +81,6 @@ def test_targets_are_not_widened(start):
     lab = start(nodes=NODES, guests={100: VM | {"node": "pve2"}}, ceph=None, ha=None)
     job(lab, max_nodes=1, nodes=["pve1", "pve2"], to=["pve4"]).succeed()
     remove(lab, "pve4")
-    assert "may only migrate guests to pve4 (targets), and that node was removed" in job(lab).run().error
+    assert "pve4" in job(lab).run().error and lab.cluster.guest(100).node == "pve2"
     job(lab, state="abandoned").succeed()
     assert records(lab) == {}

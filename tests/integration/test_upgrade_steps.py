@@ -241,7 +241,7 @@ def test_no_restart_with_a_guest_or_without_quorum(start):
     lab = start()
     before = operator_state(lab)
     crowded = job(lab, before=lambda _node: lab.post("/nodes/pve1/qemu/120/status/start")).run()
-    assert "pve1 cannot reboot, because guests are running on it: 120 gpu." in crowded.error
+    assert crowded.kind == "blocked" and "120 gpu" in crowded.error
     alone = job(lab, before=lambda _node: lab.cluster.leave(lab.cluster.nodes["pve2"])).run()
     assert "would lose its quorum" in alone.error
     assert lab.cluster.nodes["pve1"].daemon_starts == 1

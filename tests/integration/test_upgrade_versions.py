@@ -135,8 +135,8 @@ def test_own_tasks_that_pass_the_goal_stop_the_upgrade(start):
     def install(node):
         steps.LabHost(lab.cluster, node).read("apt-get", "-y", "dist-upgrade")
 
-    error = job(lab, goal="9.2", install=install).run().error
-    assert "has given pve1 Proxmox VE 9.3.1" in error and "pve1 stays out of service" in error
+    assert "9.3.1" in job(lab, goal="9.2", install=install).run().error
+    assert lab.cluster.nodes["pve2"].release < (9, 2) and lab.cluster.nodes["pve1"].release > (9, 2)
 
 
 @pytest.mark.parametrize("scene", ["upgrade-canary", "upgrade-second-node"])

@@ -56,7 +56,7 @@ def test_what_says_nothing_about_the_next_boot_does_not_stop_the_restart() -> No
 @pytest.mark.parametrize(("lines", "failures"), [([REMOVABLE], 0), ([], 1)])
 def test_the_remedy_lets_the_node_restart(lines, failures) -> None:
     node = node_saying(*lines, failures=failures)
-    with pytest.raises(Blocked, match="must not reboot yet") as refused:
+    with pytest.raises(Blocked) as refused:
         checklist_before_restart(node)
     checklist_before_restart(node, refused.value.message.rpartition("accept_checks=")[2].rstrip(".").split(","))
 

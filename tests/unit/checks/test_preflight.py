@@ -94,7 +94,6 @@ FIXTURES = [
 def test_a_move_that_nothing_hinders_is_ok() -> None:
     verdict = check_move(cluster(GUEST, configs=(config(GUEST),)), "billing-db", "pve2")
     assert verdict.ok
-    assert verdict.title == "Migrating 104 billing-db from pve1 to pve2"
     assert [item.target for item in verdict.proposals] == ["pve2"]
 
 

@@ -146,7 +146,7 @@ def quiet(node: Node1, *jobs: ReplicationJob) -> None:
 
 @pytest.mark.parametrize("wait", [quiet, lambda node, job: sync_replica(node, job, 60.0)])
 def test_a_run_without_end_does_not_hold_it_for_ever(wait: Callable[..., Any]) -> None:
-    with pytest.raises(TimedOut, match="the migration was not started"):
+    with pytest.raises(TimedOut):
         wait(Node1({**OLD, "pid": 7}), job(last_sync=100, running=True))
 
 

@@ -246,7 +246,8 @@ def test_a_standalone_source_sends_a_template_and_a_paused_vm():
     guests = {100: {"node": "pve1", "template": True, **SMALL}, 101: {"node": "pve1", **SMALL}}
     lab = TwoClusters(shipped({"nodes": ["new1"]}, guests=guests, nodes=["pve1"]))
     lab.cluster.nodes["pve1"].running[101].qmpstatus = "paused"
-    assert lab.migrate(guests="100-101")["summary"] == "2 guests migrated to new1."
+    lab.migrate(guests="100-101")
+    assert lab.target.get("/nodes/new1/qemu/100/config")["template"]
     assert lab.target.get("/nodes/new1/qemu/101/status/current")["qmpstatus"] == "paused"
 
 
