@@ -48,8 +48,9 @@ demo:
 lab:
 	$(ENTER) demo pve-lab serve --cluster "$(CLUSTER)" --port "$(PORT)" --speed "$(SPEED)" --folder build/lab
 
+# On a genuine cluster, a test that takes an hour does not hang.
 acceptance:
-	$(ENTER) dev $(ACCEPTANCE) python -m pytest tests/acceptance -v --tb=short $(OPTIONS)
+	$(ENTER) dev $(ACCEPTANCE) python -m pytest tests/acceptance -v --tb=short -o faulthandler_timeout=0 $(OPTIONS)
 
 acceptance-bench:
 	$(ENTER) dev $(ACCEPTANCE) python -m tests.acceptance.benchmark $(OPTIONS)
