@@ -48,7 +48,7 @@ demo:
 lab:
 	$(ENTER) demo pve-lab serve --cluster "$(CLUSTER)" --port "$(PORT)" --speed "$(SPEED)" --folder build/lab
 
-# On a genuine cluster, a test that takes an hour does not hang.
+# On a genuine cluster, a test can take an hour, so pytest must not report it as hung.
 acceptance:
 	$(ENTER) dev $(ACCEPTANCE) python -m pytest tests/acceptance -v --tb=short -o faulthandler_timeout=0 $(OPTIONS)
 

@@ -41,10 +41,10 @@ def restore_on(lab, seconds=HOUR):
 @pytest.mark.parametrize("step", ["allow_restarts", "restart"])
 def test_guests_run_while_a_task_delays_the_reboot(step, settings):
     guest = {"disk": "nas:1G", **settings} if "type" in settings else WITH_DONGLE | settings
-    lab, begun = start({105: guest, 110: {"disk": "nas:1G", "ha": True}}), []
+    lab, restores = start({105: guest, 110: {"disk": "nas:1G", "ha": True}}), []
     before = hardware(lab), operator_state(lab)
-    done = upgrade(lab, step, lambda: begun.append(restore_on(lab)), keep_stopped=True)
-    assert not done.error and begun[0].exitstatus == "OK"
+    done = upgrade(lab, step, lambda: restores.append(restore_on(lab)), keep_stopped=True)
+    assert not done.error and restores[0].exitstatus == "OK"
     assert done.report["totals"]["outage_s"] == pytest.approx(outages(lab)[105], rel=0.15)
     assert outages(lab)[105] < PLAIN_REBOOT_S
     assert (hardware(lab), operator_state(lab)) == before

@@ -25,7 +25,7 @@ from .baseline import require_healthy_as_before
 from .run import UpgradeRun
 
 SHORT_WAIT_S = 120.0
-"""Seconds for which guests stay off all the same. A second shutdown and boot would cost their clients as much."""
+"""Seconds to wait before guests are started. A second shutdown and boot would cost their clients as much."""
 
 
 @contextmanager

@@ -157,7 +157,7 @@ def _note_start(run: UpgradeRun, name: str, guest: Guest, outage_s: int, boot_s:
     outage_s += earlier.get("outage_s", 0) + (earlier.get("boot_s") or 0)
     run.note(name, stopped=[guest_row(guest, "started again") | {"outage_s": outage_s, "boot_s": boot_s}])
     if guest.node != name:
-        run.warn(name, f"{guest.label} was shut down there, but runs on {guest.node} now. Check that it works there.")
+        run.warn(name, f"{guest.label} was shut down on {name}, but now runs on {guest.node}. Check that it works.")
 
 
 def _note_kills(run: UpgradeRun, guests: Sequence[Guest], debts: Mapping[int, RecordedGuest]) -> None:

@@ -212,7 +212,7 @@ def start_early(run: UpgradeRun) -> None:
 
 
 def awaits_reboot(run: UpgradeRun, name: str) -> bool:
-    """Return whether the reboot of the node is due, and has not begun."""
+    """Return whether the reboot of the node is due, and has not started yet."""
     node = run.progress.nodes[name]
     seen = probe_node(run.task, name, but=node.staying)
     is_waiting = (
