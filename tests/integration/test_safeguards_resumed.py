@@ -30,7 +30,7 @@ def work(lab):
 def test_an_upgrade_is_refused_until_each_is_given_or_dropped(start):
     lab = start(guests=GUESTS | {110: GUESTS[110] | {"tags": "dns"}}, ceph=None)
     failed = job(lab, policy=POLICY, before=lambda _node: set_failing(lab, 110, "secret-command")).run()
-    assert "110 app" in failed.error
+    assert "110 app" in failed.error and "health check" in failed.error
     assert work(lab)["safeguards"] == ["max_pause", "proof_by_tag:dns", "proof_by_tag:web", "before"]
     assert "secret-command" not in str(Records(Job(lab).session()).all())
     lab.gateway.log.clear()

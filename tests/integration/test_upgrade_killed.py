@@ -117,7 +117,8 @@ def test_a_guest_that_has_stopped_serving_is_not_excused_by_a_new_job(start):
     for lab in interrupted(make_lab, "start_installation", policy=POLICY):
         if recorded(lab).get("round_began"):
             set_failing(lab, 100, "serves")
-            assert "100 web" in job(lab, policy=POLICY, take_over=True).run().error
+            error = job(lab, policy=POLICY, take_over=True).run().error
+            assert "100 web" in error and "health check" in error
             set_failing(lab, 100)
             refused += 1
         job(lab, policy=POLICY, take_over=True).succeed()

@@ -33,7 +33,7 @@ def test_a_guest_on_any_node_that_stops_serving_stops_the_upgrade(start):
     before = operator_state(lab)
     failed = job(lab, policy=POLICY, before=lambda _node: set_failing(lab, 110, "serves")).run()
     for error in (failed.error, job(lab, policy=POLICY, drop_safeguards=["before"]).run().error):
-        assert "110 app" in error
+        assert "110 app" in error and "health check" in error
     assert (outdated(lab), operator_state(lab)) == (["pve2"], before)
     assert "started with the safeguard proof, which this run lacks" in job(lab, check=True).run().error
     assert "110 app no longer passes" in job(lab, policy=POLICY, accept_checks=["guests"]).succeed().text
