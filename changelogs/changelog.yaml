@@ -1345,6 +1345,9 @@ releases:
         and left other VMs off.
       - drain - no longer stops at the lock of a backup after it has waited for a
         replication, or at that of a migration that ended while the cluster was read.
+      - drain, drain_storage, migrate, move_disk, rolling_upgrade - a VM that was still
+        booting missed the request to shut down, so the run failed or HA killed the
+        VM. It now gets two minutes from its start, unless its guest agent answers.
       - drain, migrate, move_disk, rolling_upgrade - a guest that went off after its
         shutdown had timed out stayed off. It is now watched for as long again, and
         after that the next run starts it.
@@ -1411,7 +1414,7 @@ releases:
       - rolling_upgrade - guests that are on each other's home return by way of a
         third node.
       - rolling_upgrade - guests that were shut down stayed off while the reboot waited
-        for a backup or for Ceph. After two minutes they now run again until the reboot.
+        for a backup or for Ceph. If the wait is long, they now run again until the reboot.
       - rolling_upgrade - the shutdown of a router or of the controller left the guests
         of a node off. With ``pinned=auto``, the node now shuts its guests down and
         reboots as one step.

@@ -113,6 +113,17 @@ def test_a_kill_by_ha_fails_the_run_and_a_late_server_is_started_by_the_next(clu
     assert is_back_from_a_clean_shutdown(stage, late)
 
 
+@pytest.mark.covers("evacuate_node")
+def test_a_server_that_has_just_started_shuts_down_cleanly(cluster, stage, node, user):
+    booting = 9192
+    place = stage.create_server(booting, "booting", ONLY_HERE)
+    grant_for_pinned_auto(user, "evacuate_node")
+    cluster.change("POST", f"{place}/status/start")
+    user.run(f"evacuate_node -e node={node} -e pinned=stop")
+    user.run(f"evacuate_node -e node={node} -e state=returned")
+    assert is_back_from_a_clean_shutdown(stage, booting)
+
+
 @pytest.mark.covers("rolling_upgrade")
 def test_the_node_reboots_and_its_servers_come_back_without_the_controller(cluster, stage, node, user, judge):
     plain, managed = 9186, 9187

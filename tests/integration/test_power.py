@@ -68,6 +68,51 @@ def test_ha_gives_a_vm_its_time(command, given):
     assert works(lab, 100) == (command != "stay")
 
 
+def start_by_hand(lab, vmid):
+    lab.post(f"/nodes/pve1/qemu/{vmid}/status/start")
+    lab.advance(20)
+
+
+def uptimes_at_shutdowns(lab, vmid):
+    """On a genuine cluster, a VM that is asked to shut down while it boots misses the request."""
+    starts = [row["starttime"] for row in tasks(lab, "qmstart", vmid)]
+    asked = [row["starttime"] for row in tasks(lab, "qmshutdown", vmid) if row["starttime"] >= starts[0]]
+    return [at - max(started for started in starts if started <= at) for at in asked]
+
+
+@pytest.mark.parametrize("command", [*COMMANDS, "upgrade"])
+@pytest.mark.parametrize(
+    ("settings", "least", "most"), [({}, 120, 150), ({"ha": "stopped"}, 120, 170), ({"agent": 1}, 90, 110)]
+)
+def test_a_vm_is_not_asked_to_shut_down_while_it_boots(command, settings, least, most):
+    vm, name, options = COMMANDS.get(command, COMMANDS["stay"])
+    lab = start({100: vm | settings | {"running": False, "boot_time": "90s"}})
+    start_by_hand(lab, 100)
+    if command == "upgrade":
+        assert not upgrade(lab).error
+    else:
+        succeeds(lab, name, **options, **TOKEN)
+    [uptime] = uptimes_at_shutdowns(lab, 100)
+    assert least <= uptime <= most
+
+
+def test_a_vm_boots_before_the_return_restarts_it_again():
+    lab = start({100: OTHER_VENDOR})
+    succeeds(lab, "drain", **AUTO, **TOKEN)
+    succeeds(lab, "drain", **RETURN, **TOKEN)
+    assert uptimes_at_shutdowns(lab, 100)[0] >= 120 and hardware(lab)[100][:2] == ("pve1", True)
+
+
+@pytest.mark.parametrize(("command", "more"), [("migrate", {"on_timeout": "cancel"}), ("disk", {})])
+def test_a_vm_keeps_running_if_the_time_is_up_while_it_boots(command, more):
+    vm, name, options = COMMANDS[command]
+    lab = start({100: vm | {"running": False}})
+    start_by_hand(lab, 100)
+    assert task(lab, name, **options, **more, timeout=30, **TOKEN)["failed"]
+    lab.advance(600)
+    assert works(lab, 100) and not tasks(lab, "qmshutdown", 100) and not records(lab)
+
+
 @each_command
 def test_a_kill_by_ha_stops_the_run_and_the_vm_runs_again(command):
     vm, name, options = COMMANDS[command]

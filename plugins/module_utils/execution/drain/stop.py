@@ -17,6 +17,7 @@ from ..executor.moves import TASK_PATIENCE
 from ..executor.state import RunState
 from ..executor.view import ClusterView
 from ..move.in_progress import locked_error
+from ..power.booted import await_ready_for_shutdown
 from ..power.reading import POLL
 from ..power.recorded import guest_row
 from ..power.together import Shutdown, plan_shutdowns, shut_down_in_order
@@ -44,16 +45,24 @@ class Shutdowns:
         self.state.not_stopped |= yield from shut_down_in_order(self.cluster, self.lease, groups, self._note)
 
     def admit(self, only: Collection[int] | None = None) -> Steps:
-        """Return the groups of guests in their order, once no task is in the way; none if they must keep running."""
+        """Return the groups of guests in their order, once they can shut down; none if they must keep running."""
+        busy = yield from self._await_tasks()
+        guests = [] if busy else (yield from self.cluster.ask(self._guests_to_stop))
+        if (yield from await_ready_for_shutdown(self.cluster, guests)):
+            busy = yield from self._await_tasks()
+        if busy:
+            self.state.not_stopped |= busy
+            return []
+        return (yield from self.cluster.ask(self._plan, only))
+
+    def _await_tasks(self) -> Steps:
+        """Wait for the tasks that lock guests. Return by VMID why guests are still locked."""
         clock = self.view.session.clock
         notice = WaitNotice(clock, clock.monotonic())
-        while busy := (yield from self.cluster.ask(self._locked_by_task)):
-            if notice.waited > TASK_PATIENCE:
-                self.state.not_stopped |= busy
-                return []
+        while (busy := (yield from self.cluster.ask(self._locked_by_task))) and notice.waited <= TASK_PATIENCE:
             notice.waiting_for(busy[min(busy)])
             yield POLL
-        return (yield from self.cluster.ask(self._plan, only))
+        return busy
 
     def _plan(self, only: Collection[int] | None) -> list[list[Shutdown]]:
         guests = self._guests_to_stop()

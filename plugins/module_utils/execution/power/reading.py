@@ -32,12 +32,14 @@ class Power:
     :ivar history: its tasks on that node.
     :ivar has_agent: whether the guest agent is enabled.
     :ivar is_stop_queued: whether HA has yet to read a request to shut it down.
+    :ivar uptime: the seconds since it was started, or has arrived on its node.
     """
 
     guest: Guest
     history: TaskList
     has_agent: bool = False
     is_stop_queued: bool = False
+    uptime: int = 0
 
     @property
     def is_going_down(self) -> bool:
@@ -80,7 +82,8 @@ def read_power(session: Session, guest: Guest) -> Power:
     )
     history = guest_history(session, guest.vmid, guest.node)
     is_queued = guest.managed and guest.running and _is_stop_queued(session, history)
-    return Power(guest, history, has_agent=bool(int(current.get("agent") or 0)), is_stop_queued=is_queued)
+    has_agent, uptime = bool(int(current.get("agent") or 0)), int(current.get("uptime") or 0)
+    return Power(guest, history, has_agent=has_agent, is_stop_queued=is_queued, uptime=uptime)
 
 
 def _is_stop_queued(session: Session, history: TaskList) -> bool:

@@ -41,7 +41,7 @@ from ...work.steps import ClusterSteps, StepRunner, Steps
 from ..guest.find import locate_with_status
 from ..guest.proofs import NO_PROOFS
 from ..move.start import find_started_task
-from ..power.booted import agent_answers, await_boot
+from ..power.booted import agent_answers, await_boot, await_ready_for_shutdown
 from ..power.comeback import bring_back
 from ..power.owed import OwedStarts
 from ..power.shutdown import shut_down
@@ -215,6 +215,7 @@ class DiskMover:
     def _shut_down(self, cluster: ClusterSteps) -> Steps:
         """Shut the guest down, and go on to moving once it is off."""
         session, work = self.session, self.work
+        yield from await_ready_for_shutdown(cluster, [work.guest])
         _path, current = yield from cluster.ask(locate_with_status, session, work.guest.path)
         if ha_will_start(current) and not work.is_stopping:
             self._give_up(ha_conflict_error(work.guest))

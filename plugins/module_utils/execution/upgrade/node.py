@@ -141,11 +141,9 @@ def _restart_is_due(run: UpgradeRun, name: str) -> bool:
     node = run.progress.nodes[name]
     if _has_restarted(run, name):
         return False
-    # Either of the two may take long enough for the other to be out of date.
-    with guests_running_if_long(run):
-        require_dispensable(run.task, run.progress.open, RESTART_CHECKS)
-        while wait_for_tasks(run.task, [name]):
-            require_dispensable(run.task, run.progress.open, RESTART_CHECKS)
+    _wait_until_free(run, name)
+    if staying.wait_for_boots(run, name):
+        _wait_until_free(run, name)
     require_modules(run, name)
     require_no_guests(run.session, name, but=node.staying)
     if node.staying and "restart" in run.request.hooks:
@@ -157,6 +155,15 @@ def _restart_is_due(run: UpgradeRun, name: str) -> bool:
     require_no_guest_processes(run.session, name, run.host, but=() if "restart" in run.request.hooks else node.staying)
     run.say(name, f"reboots into kernel {node.kernel}" if node.kernel else "reboots")
     return True
+
+
+def _wait_until_free(run: UpgradeRun, name: str) -> None:
+    """Wait until neither the cluster nor a task needs the node."""
+    # Either of the two may take long enough for the other to be out of date.
+    with guests_running_if_long(run):
+        require_dispensable(run.task, run.progress.open, RESTART_CHECKS)
+        while wait_for_tasks(run.task, [name]):
+            require_dispensable(run.task, run.progress.open, RESTART_CHECKS)
 
 
 def _has_restarted(run: UpgradeRun, name: str) -> bool:

@@ -18,11 +18,13 @@ from ...planning.placement.policy import stops_late
 from ...planning.upgrade.next_step import next_step
 from ...planning.upgrade.progress import NodeStep
 from ...work.engine import wait
+from ...work.steps import ClusterSteps
 from ..drain.stop import Shutdowns
 from ..executor.journal import UnsavedJournal
 from ..executor.state import RunState
 from ..executor.view import ClusterView
 from ..power import reboot
+from ..power.booted import await_ready_for_shutdown
 from ..power.noted import find_left_off, record_left_off, start_noted
 from ..power.reading import POLL, failure_of_task, read_power
 from ..power.recorded import guest_row
@@ -55,6 +57,13 @@ def guests_of(run: UpgradeRun, name: str) -> list[Guest]:
 def delays_maintenance(run: UpgradeRun, name: str) -> bool:
     """Return whether maintenance mode has to stay off while guests stay. It would try to move a guest that stays."""
     return any(guest.managed and guest.running for guest in guests_of(run, name))
+
+
+def wait_for_boots(run: UpgradeRun, name: str) -> bool:
+    """Wait for the VMs that stay on the node and may still boot. Return whether there was one."""
+    cluster = ClusterSteps(run.session)
+    steps = await_ready_for_shutdown(cluster, guests_of(run, name))
+    return bool(cluster.run(steps, f"the guests of {name} to boot, before they shut down", run.lease.keep_alive))
 
 
 def shut_down(run: UpgradeRun, name: str) -> None:
