@@ -7,13 +7,15 @@ from __future__ import annotations
 import pytest
 
 from tests.bench.least_outage import outages
+from tests.helpers.by_token import succeeds, task
 from tests.helpers.inprocess import Killed
 from tests.helpers.lab_host import LabHost
 from tests.helpers.upgrade_job import Job, operator_state, outdated, records
 from tests.helpers.wire import connected, scratch
 from tests.integration.test_idle_reboot import begin
+from tests.integration.test_power import RETURN, TOKEN, uptimes_at_shutdowns
 from tests.integration.test_running_tasks import hold
-from tests.integration.ways_case import WITH_DONGLE, hardware, start, tasks
+from tests.integration.ways_case import OTHER_VENDOR, STORAGES, WITH_DONGLE, hardware, start, tasks
 
 STOP = {"nodes": ["pve1"], "pinned": "stop", "homing": "end"}
 HOUR = 3600
@@ -57,6 +59,45 @@ def test_a_short_task_costs_no_second_shutdown():
     assert len(tasks(lab, "qmshutdown", 105)) == 1
 
 
+@pytest.mark.parametrize(("wait_s", "shutdowns"), [(400, 1), (HOUR, 2)])
+def test_a_slow_guest_starts_only_once_the_wait_has_cost_as_much_as_its_shutdown(wait_s, shutdowns):
+    lab = start({105: WITH_DONGLE | {"shutdown": "10m", "startup": "down=900"}})
+    assert not upgrade(lab, "allow_restarts", lambda: restore_on(lab, wait_s)).error
+    assert len(tasks(lab, "qmshutdown", 105)) == shutdowns
+
+
+@pytest.mark.parametrize("settings", [{}, {"ha": True}])
+def test_a_vm_boots_before_its_second_shutdown_and_a_task_of_that_time_ends_too(settings):
+    lab, later = start({105: WITH_DONGLE | settings}), []
+
+    def second_restore():
+        yield lab.engine.sleep(230)
+        later.append(begin(lab, "pve1", "qmrestore", "301", seconds=300))
+
+    def restore_twice():
+        restore_on(lab, 170)
+        lab.engine.spawn(second_restore())
+
+    assert not upgrade(lab, "restart", restore_twice).error
+    assert uptimes_at_shutdowns(lab, 105)[0] >= 120 and later[0].exitstatus == "OK"
+
+
+def test_the_clients_of_a_server_that_stays_off_start_after_it():
+    served = {"type": "nfs", "server": "10.0.0.50", "export": "/vms", "content": "images", "nodes": ["pve1"]}
+    server = WITH_DONGLE | {"agent": 1, "addresses": ["10.0.0.50/24"], "boot_time": "90s"}
+    lab = start({100: server, 101: {"disk": "vms:1G"}, 105: WITH_DONGLE}, storages=STORAGES | {"vms": served})
+
+    def back_up():
+        hold(lab, 100, "vzdump", "100", "backup", 1000)
+        restore_on(lab)
+
+    done = upgrade(lab, "allow_restarts", back_up)
+    assert not done.error and "101 vm101 cannot start without the guest that serves its storage" in done.text
+    assert tasks(lab, "qmstart", 100)[0]["starttime"] + 90 <= tasks(lab, "qmstart", 101)[0]["starttime"]
+    assert tasks(lab, "qmshutdown", 101)[1]["endtime"] <= tasks(lab, "qmshutdown", 100)[1]["starttime"]
+    assert outages(lab)[105] < PLAIN_REBOOT_S and outages(lab)[101] < PLAIN_REBOOT_S + 1200
+
+
 def test_a_locked_guest_starts_when_it_is_free_and_delays_no_other():
     lab = start({105: WITH_DONGLE, 106: WITH_DONGLE})
 
@@ -83,6 +124,22 @@ def test_ha_is_not_asked_to_start_a_vm_whose_disk_is_being_moved(step):
         done = upgrade(lab)
     assert not done.error and hardware(lab)[106][:2] == ("pve1", True)
     assert {task["status"] for task in tasks(lab, "qmstart", 106)} == {"OK"}
+
+
+def test_the_return_of_a_drain_does_not_ask_ha_for_such_a_vm_either():
+    lab = start({106: WITH_DONGLE | {"ha": True}})
+    succeeds(lab, "drain", node="pve1", pinned="stop", **TOKEN)
+    move_disk_of(lab, 106)
+    assert "by a disk move" in task(lab, "drain", **RETURN, **TOKEN)["msg"]
+    lab.advance(HOUR)
+    succeeds(lab, "drain", **RETURN, **TOKEN)
+    assert [(row["node"], row["status"]) for row in tasks(lab, "qmstart", 106)] == [("pve1", "OK")]
+
+
+def test_a_guest_that_starts_on_another_node_is_named():
+    lab = start({105: OTHER_VENDOR})
+    done = upgrade(lab, "allow_restarts", lambda: lab.post("/nodes/pve1/qemu/105/migrate", {"target": "pve2"}))
+    assert "105 vm105 was shut down on pve1, but now runs on pve2" in done.text
 
 
 def test_the_guests_of_a_node_that_is_back_do_not_wait_for_another_node():

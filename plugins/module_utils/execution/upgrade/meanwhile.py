@@ -7,12 +7,12 @@ If their own node has yet to reboot, they stay from then on: the node shuts them
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 
 from ...api.clock import ClockWithChore
 from ...api.errors import ApiError, Blocked
-from ...api.task_list import cluster_tasks
+from ...api.task_list import STOPS, cluster_tasks, guest_history
 from ...common.grouped import group_by_key
 from ...common.ignoring import ignoring
 from ...common.quantity import format_short_list
@@ -25,18 +25,17 @@ from .baseline import require_healthy_as_before
 from .run import UpgradeRun
 
 SHORT_WAIT_S = 120.0
-"""Seconds to wait before guests are started. A second shutdown and boot would cost their clients as much."""
+"""Seconds to wait before guests are started. A second shutdown and boot usually cost their clients as much."""
 
 
 @contextmanager
 def guests_running_if_long(run: UpgradeRun) -> Iterator[None]:
     """Start the guests that were shut down, once the block has waited for ``SHORT_WAIT_S``."""
     clock = run.session.clock
-    long_from = clock.monotonic() + SHORT_WAIT_S
     starter = _Starter(run)
 
     def start_guests() -> None:
-        if clock.monotonic() < long_from:
+        if starter.waited_s < SHORT_WAIT_S:
             return
         for name in run.progress.open:
             with ignoring(ApiError):
@@ -56,6 +55,12 @@ class _Starter:
         self._run = run
         self._tried: set[int] = set()
         self._named: set[int] = set()
+        self._began = run.session.clock.monotonic()
+        self._shutdown_s: dict[str, int] = {}
+
+    @property
+    def waited_s(self) -> float:
+        return self._run.session.clock.monotonic() - self._began
 
     def start_what_can_run(self, name: str) -> None:
         run = self._run
@@ -65,12 +70,22 @@ class _Starter:
         reboot_is_ahead = run.progress.nodes[name].step is NodeStep.DRAIN or staying.awaits_reboot(run, name)
         if not reboot_is_ahead and not _is_back(run, name):
             return
+        if reboot_is_ahead and self.waited_s < self._slowest_shutdown_s(name):
+            return
         guests = [guest for guest in run.task.resources().guests if guest.vmid in vmids]
         obstacles = _obstacles(run, name, guests, reboot_is_ahead)
         self._name_those_that_stay_off(name, [guest for guest in guests if guest.vmid in obstacles], obstacles)
         if free := [guest for guest in guests if guest.vmid not in obstacles]:
             _start(run, name, free, reboot_is_ahead)
             self._tried.update(guest.vmid for guest in free)
+
+    def _slowest_shutdown_s(self, name: str) -> int:
+        """Return the seconds by which a second shutdown would delay the reboot, and so all guests of the node."""
+        if name not in self._shutdown_s:
+            histories = (guest_history(self._run.session, vmid, name) for vmid in _shut_down_for(self._run, name))
+            last = (history.of_type(*STOPS).succeeded().newest_first().first() for history in histories)
+            self._shutdown_s[name] = max((task.end - task.start for task in last if task is not None), default=0)
+        return self._shutdown_s[name]
 
     def _name_those_that_stay_off(self, name: str, guests: list[Guest], obstacles: dict[int, str]) -> None:
         unnamed = [guest for guest in guests if guest.vmid not in self._named]
@@ -104,7 +119,19 @@ def _obstacles(run: UpgradeRun, name: str, guests: list[Guest], reboot_is_ahead:
     tasks = cluster_tasks(run.session.get).running()
     busy = {task.vmid for task in tasks if reach_of(task.type, task.id) is not Reach.NONE}
     locked = [guest.vmid for guest in guests if guest.lock or guest.vmid in busy]
-    return dict.fromkeys(locked, "before the task that works on it has ended") | found
+    found = dict.fromkeys(locked, "before the task that works on it has ended") | found
+    return dict.fromkeys(_clients_of(run, found), "without the guest that serves its storage") | found
+
+
+def _clients_of(run: UpgradeRun, servers: Collection[int]) -> set[int]:
+    """Return the guests that were shut down and run from a storage of these guests, also through others."""
+    clients: set[int] = set()
+    while True:
+        off = clients.union(servers)
+        found = {debt.vmid for debt in run.lease.record.stopped if not off.isdisjoint(debt.servers)}
+        if found == clients:
+            return clients
+        clients = found
 
 
 def _why_maintenance_stays(run: UpgradeRun, name: str, reboot_is_ahead: bool) -> str:
