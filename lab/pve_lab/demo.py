@@ -23,7 +23,7 @@ from pve_lab import handout
 from pve_lab.node_hosts import write
 
 PAGES = Path("build/demo")
-SPEED = 40.0
+SPEED = 60.0
 """Virtual seconds per second: minutes of migration pass in seconds, and each progress line can still be read."""
 
 INTRODUCTION = """\
@@ -38,7 +38,7 @@ The demo creates an upgrade plan and carries it out. This is the command:
 """
 PAGES_ARE = """
 All times are those of the simulated cluster. Each second that Ansible needs on this machine counts as {speed:.0f}
-seconds there, so the upgrade may seem to take hours longer than its plan. On a real cluster, a second stays a second.
+seconds there, so the upgrade may seem to take longer than its plan. On a real cluster, a second stays a second.
 
 The plan as a page:    {folder}/plan.html
 The report as a page:  {folder}/report.html   (and report.md, report.json)

@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
 # A small cluster as many people run it: Ceph for what must survive a node, local ZFS with replication for what must be
-# fast, a separate network for migrations. `make demo` evacuates pve1.
+# fast, a separate network for migrations.
 name: demo
 seed: 7
 
