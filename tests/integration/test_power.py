@@ -10,6 +10,7 @@ from tests.helpers.inprocess import Killed
 from tests.helpers.upgrade_job import Job, killed_when_the_node_takes_over, operator_state, records
 from tests.helpers.wire import connected, scratch
 from tests.integration.advice import paste, printed, typed_what_the_census_says, works  # noqa: F401
+from tests.integration.test_running_tasks import hold
 from tests.integration.ways_case import (
     DISC,
     OTHER_VENDOR,
@@ -94,6 +95,62 @@ def test_a_vm_is_not_asked_to_shut_down_while_it_boots(command, settings, least,
         succeeds(lab, name, **options, **TOKEN)
     [uptime] = uptimes_at_shutdowns(lab, 100)
     assert least <= uptime <= most
+
+
+def after(lab, seconds, event):
+    def process():
+        yield lab.engine.sleep(seconds)
+        event()
+
+    lab.engine.spawn(process())
+
+
+def booting(command, **settings):
+    lab = start({100: COMMANDS[command][0] | settings | {"running": False}})
+    start_by_hand(lab, 100)
+    return lab
+
+
+def run(lab, command):
+    _vm, name, options = COMMANDS[command]
+    return task(lab, name, **options, **TOKEN)
+
+
+@each_command
+def test_a_vm_boots_after_a_reset_too(command):
+    lab = start({100: COMMANDS[command][0]})
+    lab.post("/nodes/pve1/qemu/100/status/reset")
+    lab.advance(5)
+    assert not run(lab, command).get("failed")
+    assert tasks(lab, "qmshutdown", 100)[0]["starttime"] >= tasks(lab, "qmreset", 100)[0]["starttime"] + 120
+
+
+@each_command
+def test_a_backup_that_begins_during_the_boot_does_not_meet_a_shutdown(command):
+    lab = booting(command, ha="stopped")
+    after(lab, 50, lambda: hold(lab, 100, "vzdump", "100", "backup", 300))
+    run(lab, command)
+    lab.advance(400)
+    assert all(row["status"] == "OK" for row in tasks(lab, "qmshutdown", 100))
+    assert lab.get("/cluster/resources", {"type": "vm"})[0]["hastate"] != "error"
+
+
+@each_command
+def test_a_vm_that_its_owner_stops_during_the_boot_stays_off(command):
+    lab = booting(command)
+    after(lab, 50, lambda: lab.post("/nodes/pve1/qemu/100/status/stop"))
+    run(lab, command)
+    lab.advance(30)
+    if command in ("restart", "stay"):
+        succeeds(lab, "drain", **RETURN, **TOKEN)
+    assert len(tasks(lab, "qmstart", 100)) == 1 and not works(lab, 100)
+
+
+def test_a_vm_is_not_shut_down_for_a_target_that_fails_during_its_boot():
+    lab = booting("migrate")
+    after(lab, 30, lambda: lab.cluster.power_off(lab.cluster.nodes["pve2"]))
+    assert run(lab, "migrate")["failed"]
+    assert not lab.get("/nodes/pve1/tasks", {"source": "all", "typefilter": "qmshutdown"})
 
 
 def test_a_vm_boots_before_the_return_restarts_it_again():

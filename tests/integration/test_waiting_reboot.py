@@ -120,17 +120,23 @@ def test_ha_is_not_asked_to_start_a_vm_whose_disk_is_being_moved(step):
     done = upgrade(lab, step, lambda: move_disk_of(lab, 106))
     lab.advance(HOUR)
     if step == "end_round":
-        assert "by a disk move" in done.error
+        assert "disks is being moved" in done.error
         done = upgrade(lab)
     assert not done.error and hardware(lab)[106][:2] == ("pve1", True)
     assert {task["status"] for task in tasks(lab, "qmstart", 106)} == {"OK"}
+
+
+def test_a_guest_is_not_started_when_the_end_of_its_task_frees_the_reboot():
+    lab = start({106: WITH_DONGLE})
+    assert not upgrade(lab, "allow_restarts", lambda: move_disk_of(lab, 106)).error
+    assert len(tasks(lab, "qmstart", 106)) == 1
 
 
 def test_the_return_of_a_drain_does_not_ask_ha_for_such_a_vm_either():
     lab = start({106: WITH_DONGLE | {"ha": True}})
     succeeds(lab, "drain", node="pve1", pinned="stop", **TOKEN)
     move_disk_of(lab, 106)
-    assert "by a disk move" in task(lab, "drain", **RETURN, **TOKEN)["msg"]
+    assert "disks is being moved" in task(lab, "drain", **RETURN, **TOKEN)["msg"]
     lab.advance(HOUR)
     succeeds(lab, "drain", **RETURN, **TOKEN)
     assert [(row["node"], row["status"]) for row in tasks(lab, "qmstart", 106)] == [("pve1", "OK")]

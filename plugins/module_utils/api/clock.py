@@ -38,7 +38,7 @@ class Clock:
 
 
 class ClockWithChore(Clock):
-    """Does a chore after each sleep, and so during every wait. The chore may wait too."""
+    """Does a chore before each sleep, and so whenever a wait is not over yet. The chore may wait too."""
 
     def __init__(self, clock: Clock, chore: Callable[[], None]) -> None:
         super().__init__(clock.speed)
@@ -51,14 +51,13 @@ class ClockWithChore(Clock):
         return self._clock.monotonic()
 
     def sleep(self, seconds: float) -> None:
+        if not self._is_busy:
+            self._is_busy = True
+            try:
+                self._chore()
+            finally:
+                self._is_busy = False
         self._clock.sleep(seconds)
-        if self._is_busy:
-            return
-        self._is_busy = True
-        try:
-            self._chore()
-        finally:
-            self._is_busy = False
 
 
 def _speed_from_environment() -> float:

@@ -17,8 +17,8 @@ from ..executor.moves import TASK_PATIENCE
 from ..executor.state import RunState
 from ..executor.view import ClusterView
 from ..move.in_progress import locked_error
-from ..power.booted import await_ready_for_shutdown
-from ..power.reading import POLL
+from ..power.booting import find_booting
+from ..power.reading import POLL, read_power
 from ..power.recorded import guest_row
 from ..power.together import Shutdown, plan_shutdowns, shut_down_in_order
 
@@ -46,26 +46,19 @@ class Shutdowns:
 
     def admit(self, only: Collection[int] | None = None) -> Steps:
         """Return the groups of guests in their order, once they can shut down; none if they must keep running."""
-        busy = yield from self._await_tasks()
-        guests = [] if busy else (yield from self.cluster.ask(self._guests_to_stop))
-        if (yield from await_ready_for_shutdown(self.cluster, guests)):
-            busy = yield from self._await_tasks()
-        if busy:
-            self.state.not_stopped |= busy
-            return []
-        return (yield from self.cluster.ask(self._plan, only))
-
-    def _await_tasks(self) -> Steps:
-        """Wait for the tasks that lock guests. Return by VMID why guests are still locked."""
         clock = self.view.session.clock
         notice = WaitNotice(clock, clock.monotonic())
-        while (busy := (yield from self.cluster.ask(self._locked_by_task))) and notice.waited <= TASK_PATIENCE:
+        while busy := (yield from self.cluster.ask(self._not_ready)):
+            if notice.waited > TASK_PATIENCE:
+                self.state.not_stopped |= busy
+                return []
             notice.waiting_for(busy[min(busy)])
             yield POLL
-        return busy
+        return (yield from self.cluster.ask(self._plan, only))
 
     def _plan(self, only: Collection[int] | None) -> list[list[Shutdown]]:
-        guests = self._guests_to_stop()
+        # The list of guests shows late that a user has stopped one.
+        guests = [guest for guest in self._guests_to_stop() if self._is_due(read_power(self.view.session, guest).guest)]
         if why := next(filter(None, self._budget_excess(guests)), ""):
             self.state.not_stopped |= {guest.vmid: why for guest in guests}
             return []
@@ -75,6 +68,10 @@ class Shutdowns:
     def _note(self, guest: Guest, state: str) -> None:
         self.state.note(state, row=guest_row(guest, state))
 
+    def _not_ready(self) -> dict[int, str]:
+        """Return by VMID why guests cannot be shut down yet."""
+        return self._locked_by_task() or find_booting(self.view.session, self._guests_to_stop())
+
     def _locked_by_task(self) -> dict[int, str]:
         """Return the guests that cannot be shut down now, because a task such as a backup holds their lock."""
         locked = (guest for guest in self._guests_to_stop() if guest.lock)
@@ -82,15 +79,19 @@ class Shutdowns:
         return {vmid: error.message for vmid, error in errors.items() if error.details["task"]}
 
     def _guests_to_stop(self) -> list[Guest]:
-        """Return the guests to shut down. One that somebody else has stopped is not ours to start again."""
+        """Return the guests to shut down."""
         found = []
         for stay in self.state.stays:
             guest = self.view.guest(stay.guest)
             if stay.fate is not Fate.STOP or guest is None or guest.node != stay.node:
                 continue
-            if guest.running or self.state.stopped.get(guest.vmid, {}).get("state") == "stopping":
+            if self._is_due(guest):
                 found.append(guest)
         return found
+
+    def _is_due(self, guest: Guest) -> bool:
+        """Whether it runs, or this work has asked it to stop. One that a user has stopped is not ours to start."""
+        return guest.running or self.state.stopped.get(guest.vmid, {}).get("state") == "stopping"
 
     def _budget_excess(self, guests: list[Guest]) -> list[str]:
         """Return for each budget why stopping the guests would exceed it; empty text where it would not."""

@@ -8,12 +8,22 @@ begin within five seconds, 6 for each move that begins, 1 or 2 for each look at 
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
 from ...api import read
-from ...api.errors import Blocked, Conflict, Locked, MobilityError, NotFound, TaskFailed, TimedOut, TransientError
+from ...api.errors import (
+    ApiError,
+    Blocked,
+    Conflict,
+    Locked,
+    MobilityError,
+    NotFound,
+    TaskFailed,
+    TimedOut,
+    TransientError,
+)
 from ...api.session import Session
 from ...checks.condition import LIVE_MOVES_KILL, stranded_finding
 from ...common.quantity import format_count
@@ -38,8 +48,9 @@ from ..move.poll_timing import expected_end
 from ..move.prepare import MoveDecision
 from ..move.request import MoveRequest
 from ..move.restart import make_follower
-from ..move.start import start_move
+from ..move.start import restarting_with_vm, start_move
 from ..node.cordon import FRESH_S
+from ..power.booting import find_booting
 from ..power.owed import OwedStarts
 from .casualties import Casualties
 from .gate import MoveGate, OverBudget, shorten_refusal
@@ -517,6 +528,8 @@ class StepMoves:
             if any(job.running for job in decision.facts.replication):
                 # The move and the replication would take the same lock.
                 return self._postpone(entry, f"the replication of {moving.label} is running", TASK_PATIENCE)
+            if why := self._why_booting(moving, decision.partners):
+                return self._postpone(entry, why)
             shown = () if self.exact else entry.move.warnings
             new = (item for item in decision.findings if item.id not in {*shown, *self.request.accept})
             self.report.findings(item.as_dict() for item in new)
@@ -548,6 +561,14 @@ class StepMoves:
         entry.ran |= moving.ran
         self.group.add(entry.move.id, self._make_follower(moving))
         self.state.change(entry, stage=MOVING, handle=moving.as_dict(), asked=True, target=moving.target)
+
+    def _why_booting(self, moving: MoveHandle, partners: Iterable[str]) -> str:
+        """Return why a VM that the move would shut down may not be ready for that; empty if all are."""
+        try:
+            booting = find_booting(self.session, restarting_with_vm(self.session, moving, partners))
+        except ApiError as error:
+            return error.message
+        return next(iter(booting.values()), "")
 
     def _record_changes(self, facts: MoveFacts) -> None:
         """Record what a move changes, unless the plan has foreseen it. A move home has nothing to undo."""

@@ -9,7 +9,16 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from ...api.errors import Blocked, Locked, MobilityError, PermissionDenied, TaskFailed, TransientError, Unsupported
+from ...api.errors import (
+    Blocked,
+    Locked,
+    MobilityError,
+    PermissionDenied,
+    TaskFailed,
+    TimedOut,
+    TransientError,
+    Unsupported,
+)
 from ...api.read import cluster_time
 from ...api.session import Session
 from ...checks.nodes import MAINTENANCE
@@ -31,6 +40,7 @@ from ..guest.discs import report_ejected
 from ..guest.paused import finish_without_move, noting_running_vms
 from ..locate import find_guest, read_resources
 from ..node.cordon import require_in_service
+from ..power.booting import wait_for_boots
 from ..power.owed import OwedStarts
 from ..replication.read import check_rights
 from ..rights import read_rights, require_privileges
@@ -43,7 +53,7 @@ from .policy import read_proofs, resolve_placement
 from .prepare import MoveContext, MoveDecision, decide_move
 from .request import MoveRequest
 from .restart import make_follower
-from .start import start_move
+from .start import restarting_with_vm, start_move
 from .sync import await_replication_idle, job_to_sync, not_synced_finding, sync_replica
 from .thin_space import settle_thin_space
 from .way import discs_back_after_failure, require_rights_for_way
@@ -56,7 +66,7 @@ ATTEMPTS = 5
 
 
 class _Overtaken(MobilityError):
-    """Another move or a replication run was faster. The next attempt follows that move, or comes after that run."""
+    """Another move or a replication run was faster, or the VM had to boot first. The next attempt decides anew."""
 
     def __init__(self, error: MobilityError) -> None:
         super().__init__(error.message, **error.details)
@@ -188,11 +198,25 @@ def _carry_out(
             raise outcome.add_guest_location(decision, error) from None
     if check:
         return result
+    if decision.start:
+        _require_booted(session, request, decision, moving)
     work = partial(_start_and_follow, session, request, decision, moving, report=report, wait=wait)
     if not wait:
         return work()
     with noting_running_vms(session, [decision.guest]), discs_back_after_failure(session, [moving]):
         return run_with_closing_look(session, GuestStart(moving.guest, moving.ran, request.targets), work)
+
+
+def _require_booted(session: Session, request: MoveRequest, decision: MoveDecision, moving: MoveHandle) -> None:
+    """Wait for a VM that may still boot before its restart migration. The decision is out of date after that."""
+    began = session.clock.monotonic()
+    why = wait_for_boots(session, restarting_with_vm(session, moving, decision.partners), request.timeout)
+    if not why:
+        return
+    error = outcome.add_guest_location(decision, TimedOut(f"{why}. Run this again when it is up."))
+    if request.timeout and session.clock.monotonic() - began >= request.timeout:
+        raise error
+    raise _Overtaken(error)
 
 
 def _start_and_follow(

@@ -23,7 +23,7 @@ from ...work.owner import NotOwner
 from ...work.steps import ClusterSteps, StepRunner, Steps
 from ..guest.find import read_guest_now
 from ..locate import read_resources
-from ..power.booted import agent_answers, await_boot, await_ready_for_shutdown
+from ..power.booted import agent_answers, await_boot
 from ..power.comeback import bring_back, commands_to_start, may_go_off_warning
 from ..power.owed import OwedStarts
 from ..power.reading import is_stuck_container, read_power
@@ -127,12 +127,8 @@ class RestartFollower(MoveFollower):
         try:
             guests = yield from cluster.ask(self._read_guests)
             if not (yield from cluster.ask(self._was_sent)):
-                with self._waiting("the end of its boot"):
-                    yield from await_ready_for_shutdown(cluster, guests)
-                self._require_not_called_off()
                 with self._waiting("its shutdown"):
                     yield from self._shut_down(cluster, guests)
-                self._require_not_called_off()
                 yield from cluster.ask(self._request_migration)
             if moving.ha and not any(self.owed.discs_due(replace(guest, node=moving.target)) for guest in guests):
                 yield from self._leave_start_to_ha(cluster, guests)
@@ -171,8 +167,6 @@ class RestartFollower(MoveFollower):
             # HA forgets a request that it gets before it has noticed the end of the shutdown.
             for guest in guests:
                 yield from await_power(cluster, guest, lambda now: now.guest.hastate != "request_stop", QUEUED_S)
-
-    def _require_not_called_off(self) -> None:
         if self._danger:
             raise TaskFailed(f"it was cancelled, because {self._danger}")
 

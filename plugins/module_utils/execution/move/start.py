@@ -75,11 +75,19 @@ def _plan_shutdowns(
     if moving.type == "lxc":
         is_first = moving.ha and chosen_s > HA_LIMIT_S and may_set_limit(session, moving.guest)
         return {moving.sid: chosen_s} if is_first else {}
+    guests = restarting_with_vm(session, moving, partners)
+    return {guest.sid: _chosen_limit_s(request, parse_startup(read.config(session, guest).startup)) for guest in guests}
+
+
+def restarting_with_vm(session: Session, moving: MoveHandle, partners: Iterable[str]) -> list[Guest]:
+    """Return a VM that migrates with a restart, and the running guests that HA takes along; none for other moves."""
+    if not moving.restarts_vm:
+        return []
     guests = [moving.guest]
     if partners := set(partners):
         others = (guest for guest in read_resources(session).guests if guest.sid in partners)
         guests += [guest for guest in others if guest.running and guest.node != moving.target]
-    return {guest.sid: _chosen_limit_s(request, parse_startup(read.config(session, guest).startup)) for guest in guests}
+    return guests
 
 
 def _chosen_limit_s(request: MoveRequest, startup: Startup) -> int:

@@ -4,7 +4,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from typing import NamedTuple
 
 from ...api import read
@@ -18,13 +17,10 @@ from ...work.steps import ClusterSteps, Steps
 from ..guest.boot import POLL, Boot
 from ..guest.proofs import Proofs
 from ..rights import recent_rights
-from .reading import read_power
 
 _MAY_PING = ("VM.GuestAgent.Audit", "VM.GuestAgent.Unrestricted", "VM.Monitor")
 """The privileges that allow it. Proxmox VE 8 only has the last."""
 _JUST_STARTED_S = 15
-BOOTING_S = 120
-"""Seconds after its start for which a VM may still boot, unless its guest agent answers."""
 
 
 def agent_answers(session: Session, guest: Guest) -> bool:
@@ -34,28 +30,6 @@ def agent_answers(session: Session, guest: Guest) -> bool:
             session.post(f"{guest.path}/agent/ping")
             return True
     return False
-
-
-def await_ready_for_shutdown(cluster: ClusterSteps, guests: Iterable[Guest]) -> Steps:
-    """Wait for the VMs that may still boot, and return whether there was one.
-
-    Such a VM misses the request to shut down and runs on, until the time is up or HA kills it.
-    """
-    clock = cluster.session.clock
-    until = clock.monotonic() + BOOTING_S
-    has_waited = False
-    for guest in (guest for guest in guests if guest.type == "qemu"):
-        while (yield from cluster.ask(_may_be_booting, cluster.session, guest)) and clock.monotonic() < until:
-            has_waited = True
-            yield POLL
-    return has_waited
-
-
-def _may_be_booting(session: Session, guest: Guest) -> bool:
-    power = read_power(session, guest)
-    if not power.guest.running or power.is_going_down or power.uptime >= BOOTING_S:
-        return False
-    return not (power.has_agent and agent_answers(session, power.guest))
 
 
 class Booted(NamedTuple):

@@ -93,11 +93,11 @@ def start_again(cluster: ClusterSteps, guest: Guest, before_write: Callable[[], 
     power: Power = yield from await_power(cluster, guest, lambda now: not now.is_going_down, SHUTDOWN_S)
     if power.is_going_down:
         raise TaskFailed("It is still being shut down.")
-    if _lock_of(power):
-        power = yield from await_power(cluster, power.guest, lambda now: not _lock_of(now), _UNLOCK_S)
-    if lock := _lock_of(power):
+    if _why_locked(power):
+        power = yield from await_power(cluster, power.guest, lambda now: not _why_locked(now), _UNLOCK_S)
+    if why := _why_locked(power):
         # HA would try it on other nodes, and then give the guest up.
-        raise TaskFailed(f"It is locked ({lock}).")
+        raise TaskFailed(why)
     guest = power.guest
 
     def ask() -> Any:
@@ -120,13 +120,13 @@ def start_again(cluster: ClusterSteps, guest: Guest, before_write: Callable[[], 
     return (yield from cluster.ask(read_power, session, guest))
 
 
-def _lock_of(power: Power) -> str:
-    """Return the lock that keeps a stopped guest from starting. The disk move of a VM shows none in its status."""
+def _why_locked(power: Power) -> str:
+    """Return a sentence about what keeps a stopped guest from starting. The disk move of a VM shows no lock."""
     if power.guest.running:
         return ""
     if power.guest.lock in MOVE_LOCKS:
-        return str(power.guest.lock)
-    return "by a disk move" if power.history.of_type("qmmove").running() else ""
+        return f"It is locked ({power.guest.lock})."
+    return "One of its disks is being moved." if power.history.of_type("qmmove").running() else ""
 
 
 def request_start(session: Session, guest: Guest) -> str | None:

@@ -34,6 +34,7 @@ from ...common.ignoring import log_ignored
 from ...model.guests.guest_config import GuestConfig, parse_guest_config
 from ...model.guests.startup import chosen_limit_s, parse_startup
 from ...model.storage.disk import Disk
+from ...work.engine import WaitNotice
 from ...work.owner import require_controller
 from ...work.record import Records
 from ...work.report import Row
@@ -41,9 +42,11 @@ from ...work.steps import ClusterSteps, StepRunner, Steps
 from ..guest.find import locate_with_status
 from ..guest.proofs import NO_PROOFS
 from ..move.start import find_started_task
-from ..power.booted import agent_answers, await_boot, await_ready_for_shutdown
+from ..power.booted import agent_answers, await_boot
+from ..power.booting import why_booting
 from ..power.comeback import bring_back
 from ..power.owed import OwedStarts
+from ..power.reading import Power, read_power
 from ..power.shutdown import shut_down
 from . import outcome as disk_outcome
 from .in_progress import adopt_or_await_task, find_running_disk_move, ha_conflict_error, ha_will_start
@@ -59,6 +62,8 @@ TRIES = 3
 """How often another change of the guest may come first."""
 WRITES = TRIES + 2
 """The most writes that are sent for each disk that gets a new storage ID."""
+READY_S = 3600.0
+"""The most seconds to wait until a guest can be shut down."""
 SHORT, POLL = 1.0, 2.0
 """Shortest pause between polls, and the pause when it is unknown how long the copy will take."""
 
@@ -110,7 +115,7 @@ class DiskMover:
             }
             for row in work.moves
         ]
-        doing = _DOING.get(work.phase)
+        doing = "waiting" if work.phase == "stop" and not work.is_stopping else _DOING.get(work.phase)
         if work.over or (step is None and doing is None):
             return rows
         count = len(work.moves) + len(work.steps)
@@ -212,10 +217,24 @@ class DiskMover:
         runner.poll()
         self._power = None if runner.over else runner
 
+    def _await_ready_to_stop(self, cluster: ClusterSteps) -> Steps:
+        """Wait while the guest may still boot, or has a lock. HA gives a guest up whose shutdown fails."""
+        session, guest = self.session, self.work.guest
+        notice = WaitNotice(session.clock, session.clock.monotonic())
+        power = yield from cluster.ask(read_power, session, guest)
+        while why := _why_not_ready(session, power):
+            if notice.waited > READY_S:
+                self._give_up(Locked(f"{why}. Run this again."))
+            notice.waiting_for(f"its shutdown: {why}")
+            yield POLL
+            power = yield from cluster.ask(read_power, session, guest)
+            if not power.guest.running or power.is_going_down:
+                self._give_up(Conflict(f"{guest.label} was shut down by another user. Run this again."))
+
     def _shut_down(self, cluster: ClusterSteps) -> Steps:
         """Shut the guest down, and go on to moving once it is off."""
         session, work = self.session, self.work
-        yield from await_ready_for_shutdown(cluster, [work.guest])
+        yield from self._await_ready_to_stop(cluster)
         _path, current = yield from cluster.ask(locate_with_status, session, work.guest.path)
         if ha_will_start(current) and not work.is_stopping:
             self._give_up(ha_conflict_error(work.guest))
@@ -508,6 +527,15 @@ def disk_move_parameters(work: DiskWork, step: DiskStep) -> dict[str, Any]:
         "digest": work.digest or None,
         "format": request.format_of(step.disk),
     }
+
+
+def _why_not_ready(session: Session, power: Power) -> str:
+    """Return why a guest cannot be shut down yet; empty if it can."""
+    if not power.guest.running or power.is_going_down:
+        return ""
+    if power.guest.lock:
+        return f"{power.guest.label} is locked ({power.guest.lock})"
+    return why_booting(session, power)
 
 
 def _is_lost_race(why: str) -> bool:

@@ -17,6 +17,7 @@ from ..packages.apt import Apt
 from ..packages.checklist import checklist_before_restart, is_step_to_nine
 from ..packages.run import PackageRequest
 from ..packages.run import run as run_packages
+from ..power.booting import wait_for_boots
 from . import staying
 from .baseline import require_healthy_as_before
 from .effect import note_outstanding
@@ -142,7 +143,7 @@ def _restart_is_due(run: UpgradeRun, name: str) -> bool:
     if _has_restarted(run, name):
         return False
     _wait_until_free(run, name)
-    if staying.wait_for_boots(run, name):
+    if wait_for_boots(run.session, staying.guests_of(run, name)):
         _wait_until_free(run, name)
     require_modules(run, name)
     require_no_guests(run.session, name, but=node.staying)

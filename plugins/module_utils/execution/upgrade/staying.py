@@ -18,13 +18,11 @@ from ...planning.placement.policy import stops_late
 from ...planning.upgrade.next_step import next_step
 from ...planning.upgrade.progress import NodeStep
 from ...work.engine import wait
-from ...work.steps import ClusterSteps
 from ..drain.stop import Shutdowns
 from ..executor.journal import UnsavedJournal
 from ..executor.state import RunState
 from ..executor.view import ClusterView
 from ..power import reboot
-from ..power.booted import await_ready_for_shutdown
 from ..power.noted import find_left_off, record_left_off, start_noted
 from ..power.reading import POLL, failure_of_task, read_power
 from ..power.recorded import guest_row
@@ -59,13 +57,6 @@ def delays_maintenance(run: UpgradeRun, name: str) -> bool:
     return any(guest.managed and guest.running for guest in guests_of(run, name))
 
 
-def wait_for_boots(run: UpgradeRun, name: str) -> bool:
-    """Wait for the VMs that stay on the node and may still boot. Return whether there was one."""
-    cluster = ClusterSteps(run.session)
-    steps = await_ready_for_shutdown(cluster, guests_of(run, name))
-    return bool(cluster.run(steps, f"the guests of {name} to boot, before they shut down", run.lease.keep_alive))
-
-
 def shut_down(run: UpgradeRun, name: str) -> None:
     """Shut the node's guests down for the user's own restart, and turn maintenance mode on if that has waited for them.
 
@@ -87,7 +78,9 @@ def reboot_with_guests(run: UpgradeRun, name: str) -> bool:
     :raises TaskFailed: a guest has not shut down, so the node has started the others again.
     """
     shutdowns = _shutdowns(run, name)
-    groups: list[list[Shutdown]] = shutdowns.cluster.run(shutdowns.admit(), f"a task on a guest of {name}")
+    groups: list[list[Shutdown]] = shutdowns.cluster.run(
+        shutdowns.admit(), f"the guests of {name} to be ready to shut down"
+    )
     _require_none_failed(run, name, shutdowns.state)
     if not groups:
         return False
