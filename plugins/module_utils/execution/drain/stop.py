@@ -52,7 +52,7 @@ class Shutdowns:
             if notice.waited > TASK_PATIENCE:
                 self.state.not_stopped |= busy
                 return []
-            notice.waiting_for(busy[min(busy)])
+            notice.waiting_for(f"a guest: {busy[min(busy)]}")
             yield POLL
         return (yield from self.cluster.ask(self._plan, only))
 

@@ -50,5 +50,5 @@ def wait_for_boots(session: Session, guests: Collection[Guest], timeout: float =
         return ""
     why = booting[min(booting)]
     until = session.clock.monotonic() + min(timeout or BOOTING_S, BOOTING_S)
-    wait(lambda: not find_booting(session, guests), session.clock, until, POLL, f"a VM: {why}")
+    wait(lambda: not find_booting(session, guests), session.clock, until, POLL, f"a guest: {why}")
     return why

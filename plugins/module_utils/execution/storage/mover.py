@@ -225,7 +225,7 @@ class DiskMover:
         while why := _why_not_ready(session, power):
             if notice.waited > READY_S:
                 self._give_up(Locked(f"{why}. Run this again."))
-            notice.waiting_for(f"its shutdown: {why}")
+            notice.waiting_for(f"a guest: {why}")
             yield POLL
             power = yield from cluster.ask(read_power, session, guest)
             if not power.guest.running or power.is_going_down:
