@@ -59,14 +59,23 @@ def test_a_drain_only_shuts_down_planned_guests_that_still_run_on_its_node(guest
 
 
 @pytest.mark.parametrize(
-    ("limit", "only", "shut_down", "refused"),
-    [(2, None, [104, 105], []), (2, [105], [105], []), (1, None, [], [104, 105])],
+    ("limit", "only", "just_stopped", "shut_down", "refused"),
+    [
+        (2, None, None, [104, 105], []),
+        (2, [105], None, [105], []),
+        (1, None, None, [], [104, 105]),
+        (2, None, 104, [105], []),
+    ],
 )
-def test_a_drain_beyond_max_down_shuts_nobody_down(limit, only, shut_down, refused, monkeypatch):
+def test_a_drain_beyond_max_down_shuts_nobody_down(limit, only, just_stopped, shut_down, refused, monkeypatch):
     def in_one_group(_state, guests, _timeout):
         return [[SimpleNamespace(guest=guest, servers=()) for guest in guests]]
 
+    def on_its_node(_session, guest):
+        return Power(stopped(guest) if guest.vmid == just_stopped else guest, TaskList())
+
     monkeypatch.setattr(stop, "plan_shutdowns", in_one_group)
+    monkeypatch.setattr(stop, "read_power", on_its_node)
     work = drain([replace(VM, vmid=vmid, tags=("dns",)) for vmid in (104, 105)], max_down={"dns": limit})
     assert [item.guest.vmid for group in work._plan(only) for item in group] == shut_down
     assert sorted(work.state.not_stopped) == refused

@@ -14,7 +14,7 @@ BY_STEP = {
         "execution/storage/move_disk.py": "_handle_timeout",
     },
     "shut-down-pinned": {
-        "execution/drain/stop.py": "_plan _guests_to_stop _budget_excess",
+        "execution/drain/stop.py": "_plan _guests_to_stop _is_due _budget_excess",
         "execution/power/reboot.py": "_shutdown_command",
     },
     "shut-down-for-disk": {"execution/storage/shutdown.py": "plan_shutdown"},
