@@ -1348,8 +1348,8 @@ releases:
       - drain, drain_storage, migrate, move_disk, rolling_upgrade - a VM that was still
         booting missed the request to shut down, so the run failed or HA killed the
         VM. It now gets two minutes from its start, unless its guest agent answers.
-      - drain_storage, move_disk - a backup that had begun after the checks made the
-        shutdown fail, and HA then gave the guest up. The shutdown now waits for it.
+      - drain_storage, move_disk - the shutdown of a guest failed if a backup started
+        just before it. The shutdown now waits until the backup has finished.
       - drain, migrate, move_disk, rolling_upgrade - a guest that went off after its
         shutdown had timed out stayed off. It is now watched for as long again, and
         after that the next run starts it.

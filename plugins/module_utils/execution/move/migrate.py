@@ -66,7 +66,7 @@ ATTEMPTS = 5
 
 
 class _Overtaken(MobilityError):
-    """Another move or a replication run was faster, or the VM had to boot first. The next attempt decides anew."""
+    """The checks have to run again: another move or a replication run came first, or the VM was still booting."""
 
     def __init__(self, error: MobilityError) -> None:
         super().__init__(error.message, **error.details)

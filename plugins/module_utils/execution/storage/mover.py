@@ -218,13 +218,13 @@ class DiskMover:
         self._power = None if runner.over else runner
 
     def _await_ready_to_stop(self, cluster: ClusterSteps) -> Steps:
-        """Wait while the guest may still boot, or has a lock. HA gives a guest up whose shutdown fails."""
+        """Wait while the guest may still boot, or has a lock. If a shutdown fails, HA sets the state ``error``."""
         session, guest = self.session, self.work.guest
         notice = WaitNotice(session.clock, session.clock.monotonic())
         power = yield from cluster.ask(read_power, session, guest)
         while why := _why_not_ready(session, power):
             if notice.waited > READY_S:
-                self._give_up(Locked(f"{why}. Run this again."))
+                self._give_up(Locked(f"{why}. Run this again when it can be shut down."))
             notice.waiting_for(f"a guest: {why}")
             yield POLL
             power = yield from cluster.ask(read_power, session, guest)
