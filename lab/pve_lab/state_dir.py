@@ -27,7 +27,7 @@ from pve_lab.pve.tasks import Task
 from pve_lab.pve.traits import Traits
 from pve_lab.sim.engine import Engine
 
-FORMAT = 7
+FORMAT = 8
 _NOT_KEPT = frozenset({"pipes", "pools", "mapped"})
 
 

@@ -4,6 +4,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from pve_lab.pve.daemons import proxy_restart
 from tests.helpers.client import Lab
 
@@ -38,3 +40,15 @@ def test_a_boot_resumes_hibernated_vms_and_removes_only_the_locks_of_backups():
         (101, "running", None),
         (102, "stopped", "snapshot"),
     ]
+
+
+@pytest.mark.parametrize("release", ["8.4", "9.2"])
+def test_the_next_guest_waits_for_the_delay_of_the_one_before(release):
+    off = {"node": "pve2", "running": False, "onboot": 1}
+    guests = {100: off, 101: off, 102: off | {"startup": "order=1,up=90"}}
+    lab = Lab.from_dict({"node_defaults": {"release": release}, "nodes": ["pve1", "pve2", "pve3"], "guests": guests})
+    lab.post("/nodes/pve2/status", {"command": "reboot"})
+    lab.advance(400)
+    started = {vmid: round(process.started) for vmid, process in lab.cluster.nodes["pve2"].running.items()}
+    assert 90 <= started[100] - started[102] < 100
+    assert 3 <= started[101] - started[100] < 10

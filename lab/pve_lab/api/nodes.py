@@ -13,7 +13,8 @@ from pve_lab.ha.shell import node_maintenance
 from pve_lab.ha.shutdown import shut_down
 from pve_lab.http.router import Call, Param, route
 from pve_lab.http.router import check as needs
-from pve_lab.pve.pvestatd import memory_used, node_load
+from pve_lab.pve.memory import Pages, pages_of
+from pve_lab.pve.pvestatd import node_load
 from pve_lab.pve.releases import IDENTITY
 from pve_lab.pve.resources import Resources
 
@@ -71,7 +72,8 @@ def maintenance(call: Call) -> None:
 @route("GET", "/nodes/{node}/status", _NODE, permission=_AUDIT)
 def status(call: Call) -> dict[str, Any]:
     node, cluster = call.node, call.cluster
-    used = min(node.memory, node.own_memory + sum(_guest_memory(call, vmid) for vmid in node.running))
+    guests = [_guest_memory(call, vmid) for vmid in node.running]
+    used = min(node.memory, node.own_memory + sum(pages.held for pages in guests))
     free = max(0, node.memory - used - node.memory // 50)
     load = node_load(node)
     disk_total, disk_used = node.rootfs
@@ -83,7 +85,8 @@ def status(call: Call) -> dict[str, Any]:
     return {
         "uptime": int(cluster.engine.now - node.boot_time), "cpu": load, "wait": 0, "idle": 0,
         "loadavg": [f"{load * cpu.cpus * share:.2f}" for share in (1.0, 0.9, 0.8)],
-        "memory": memory, "swap": {"total": node.swap, "used": 0, "free": node.swap}, "ksm": {"shared": 0},
+        "memory": memory, "swap": {"total": node.swap, "used": 0, "free": node.swap},
+        "ksm": {"shared": sum(pages.merged for pages in guests)},
         "rootfs": {"total": disk_total, "used": disk_used, "free": disk_total - disk_used,
                    "avail": max(0, disk_total - disk_used - disk_total // 20)},
         "cpuinfo": {
@@ -92,7 +95,7 @@ def status(call: Call) -> dict[str, Any]:
             "hvm": "1" if {"vmx", "svm"} & set(cpu.flags.split()) else "",
         },
         "kversion": f"Linux {node.kernel} {kernel}",
-        "current-kernel": {"sysname": "Linux", "release": node.kernel, "version": kernel, "machine": "x86_64"},
+        "current-kernel": {"sysname": "Linux", "release": node.kernel, "version": kernel, "machine": cpu.arch},
         "boot-info": {"mode": "efi", "secureboot": 0} if node.efi else {"mode": "legacy-bios"},
         "pveversion": f"pve-manager/{node.version}/{node.repoid}",
     }  # fmt: skip
@@ -104,12 +107,12 @@ def node_cmd(call: Call) -> None:
     shut_down(call.cluster, call.node, "reboot" if call["command"] == "reboot" else "poweroff")
 
 
-def _guest_memory(call: Call, vmid: int) -> int:
+def _guest_memory(call: Call, vmid: int) -> Pages:
     entry = call.cluster.guest(vmid)
     if entry is None:
-        return 0
+        return Pages()
     report = call.cluster.statd.view(call.node).guests.get(vmid)
-    return memory_used(call.cluster, vmid, report.values["maxmem"] if report is not None else 2**30)
+    return pages_of(call.cluster, call.node.running[vmid], report.values["maxmem"] if report is not None else 2**30)
 
 
 @route("GET", "/nodes/{node}/config", _NODE, permission=_AUDIT)

@@ -12,8 +12,9 @@ from typing import Any
 from pve_lab.api.qemu import NODE, VMID
 from pve_lab.errors import Die
 from pve_lab.http.router import Call, Param, check, opt, route
+from pve_lab.pve.memory import memory_used
 from pve_lab.pve.node import ARC_STATISTICS
-from pve_lab.pve.pvestatd import guest_memory, memory_used
+from pve_lab.pve.pvestatd import guest_memory
 
 _FRAMES = {"hour": (60, 60), "day": (60, 1440), "week": (1800, 336), "month": (1800, 1440), "year": (21600, 1440)}
 _BEFORE_9 = {"hour": (60, 70), "day": (1800, 70), "week": (10800, 70), "month": (43200, 70), "year": (604800, 70)}

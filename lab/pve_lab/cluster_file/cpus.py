@@ -71,6 +71,9 @@ def read_cpu(where: str, value: object) -> Cpu:
     cpu = _preset(spec.at("preset"), spec.text("preset", DEFAULT))
     cpu.model = spec.text("model", cpu.model)
     cpu.vendor = spec.text("vendor", cpu.vendor)
+    cpu.arch = spec.text("arch", cpu.arch)
+    if cpu.arch not in ("x86_64", "aarch64"):
+        fail(spec.at("arch"), "must be x86_64 or aarch64")
     cpu.family = spec.text("family", cpu.family)
     cpu.mhz = spec.text("mhz", cpu.mhz)
     cpu.sockets = spec.integer("sockets", cpu.sockets, minimum=1)

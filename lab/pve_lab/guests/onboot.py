@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import re
 from functools import partial
+from itertools import groupby
 from math import inf
 
 from pve_lab.guests.power import start_ct, start_vm
@@ -18,6 +19,11 @@ from pve_lab.pve.node import Node
 from pve_lab.pve.pmxcfs import VmEntry
 from pve_lab.pve.tasks import Task
 from pve_lab.sim.engine import Sim
+
+_CONCURRENT = (9, 1, 2)
+"""The version from which the guests of one order start side by side, and a delay begins with the request."""
+_VM_DELAY = 3
+"""Seconds that follow the start of a VM without ``up``."""
 
 
 def watch_boots(cluster: Cluster) -> None:
@@ -34,14 +40,18 @@ def watch_boots(cluster: Cluster) -> None:
 
 
 def _to_start(cluster: Cluster, node: Node) -> list[VmEntry]:
-    found = {}
+    found = []
     for entry in cluster.fs.vmlist.values():
         config = cluster.config(entry).current if entry.node == node.name else {}
         sid = f"{'vm' if entry.type == 'qemu' else 'ct'}:{entry.vmid}"
         if config.get("onboot") == "1" and config.get("template") != "1" and not cluster.ha.manages(sid):
-            order = re.search(r"(?:^|order=)(\d+)", config.get("startup", ""))
-            found[int(order[1]) if order else inf, entry.vmid] = entry
-    return [found[key] for key in sorted(found)]
+            found.append(entry)
+    return sorted(found, key=lambda entry: (_order(cluster, entry), entry.vmid))
+
+
+def _order(cluster: Cluster, entry: VmEntry) -> float:
+    order = re.search(r"(?:^|order=)(\d+)", cluster.config(entry).current.get("startup", ""))
+    return int(order[1]) if order else inf
 
 
 def _left_by_backups(cluster: Cluster, node: Node) -> list[VmEntry]:
@@ -58,16 +68,42 @@ def _start(cluster: Cluster, node: Node, task: Task) -> Sim:
     for entry in _left_by_backups(cluster, node):
         cluster.set_lock(entry, None)
         task.log(f"removed left over backup lock from '{entry.vmid}'!")
-    for entry in _to_start(cluster, node):
-        if entry.vmid in node.running:
+    groups = [list(group) for _key, group in groupby(_to_start(cluster, node), partial(_order, cluster))]
+    for group in groups:
+        yield from _start_group(cluster, node, group, task)
+
+
+def _start_group(cluster: Cluster, node: Node, group: list[VmEntry], task: Task) -> Sim:
+    """Start the guests of one order, and wait for their tasks."""
+    most = int(cluster.options().get("max_workers") or min(8, max(1, node.cpu.cpus - 1)))
+    workers: list[tuple[str, Task]] = []
+    for entry in group:
+        now = cluster.guest(entry.vmid)
+        if entry.vmid in node.running or now is None or now.node != node.name:
             continue
         word, kind = ("VM", "qmstart") if entry.type == "qemu" else ("CT", "vzstart")
-        task.log(f"Starting {word} {entry.vmid}")
+        line = f"Starting {word} {entry.vmid}"
+        task.log(line)
+        up = re.search(r"\bup=(\d+)", cluster.config(entry).current.get("startup", ""))
         start = partial(start_vm if entry.type == "qemu" else start_ct, cluster, node, entry.vmid)
         worker = cluster.tasks.fork_worker(node, kind, str(entry.vmid), "root@pam", start)
+        workers.append((line, worker))
+        if node.release < _CONCURRENT:
+            yield from _wait(workers, task, leave=0)
+            if worker.exitstatus != "OK":
+                continue
+        if up and int(up[1]):
+            task.log(f"Waiting for {up[1]} seconds (startup delay)")
+            yield cluster.engine.sleep(int(up[1]))
+        elif not up and entry.type == "qemu":
+            yield cluster.engine.sleep(_VM_DELAY)
+        yield from _wait(workers, task, leave=most - 1)
+    yield from _wait(workers, task, leave=0)
+
+
+def _wait(workers: list[tuple[str, Task]], task: Task, *, leave: int) -> Sim:
+    while len(workers) > leave:
+        line, worker = workers.pop(0)
         yield end_of(worker)
         if worker.exitstatus != "OK":
-            task.log(f"Starting {word} {entry.vmid} failed: {worker.exitstatus}")
-        elif delay := re.search(r"\bup=(\d+)", cluster.config(entry).current.get("startup", "")):
-            task.log(f"Waiting for {delay[1]} seconds (startup delay)")
-            yield cluster.engine.sleep(int(delay[1]))
+            task.log(f"{line} failed: {worker.exitstatus}")

@@ -262,6 +262,9 @@ def boot_ct(cluster: Cluster, node: Node, entry: VmEntry, config: GuestConfig, t
     if unattached is not None:
         task.log(unattached[1])
         raise Die(f"startup for container '{entry.vmid}' failed")
+    if config.current.get("arch", "amd64").startswith("arm") != (node.cpu.arch == "aarch64"):
+        task.log('Exec format error - Failed to exec "/sbin/init"')
+        raise Die(f"startup for container '{entry.vmid}' failed")
     launch(cluster, node, entry, config)
 
 

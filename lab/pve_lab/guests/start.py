@@ -15,8 +15,9 @@ from pve_lab.guests.start_network import mtu_too_big, not_attached, plug
 from pve_lab.pve.device_mapper import activation_error
 from pve_lab.pve.formats import GuestConfig, parse_guest_config, parse_property_string
 from pve_lab.pve.mapping import parse_mappings
+from pve_lab.pve.memory import memory_used, pages_of
 from pve_lab.pve.node import Node, Running
-from pve_lab.pve.pvestatd import guest_memory, memory_used
+from pve_lab.pve.pvestatd import guest_memory
 from pve_lab.pve.releases import machines, profile
 from pve_lab.pve.storage import Volume
 from pve_lab.pve.storage_status import activate
@@ -292,7 +293,7 @@ def _memory(cluster: Cluster, node: Node, vmid: int, config: GuestConfig) -> Non
     for other in node.running.values():
         entry = cluster.guest(other.vmid)
         if entry is not None and other.vmid != vmid:
-            taken += memory_used(cluster, other.vmid, guest_memory(cluster.config(entry), entry.type))
+            taken += pages_of(cluster, other, guest_memory(cluster.config(entry), entry.type)).held
     if wanted > node.memory or memory_used(cluster, vmid, wanted) + taken > node.memory + node.swap:
         raise StartFailure(QEMU_EXITED, "kvm: cannot set up guest memory 'pc.ram': Cannot allocate memory")
 
@@ -304,6 +305,8 @@ def launch(cluster: Cluster, node: Node, entry: VmEntry, config: GuestConfig, ma
         entry.vmid, entry.type, node.new_pid(), cluster.engine.now,
         machine=(machine or running_machine(node, config)) if qemu else "", qemu=node.qemu if qemu else "",
     )  # fmt: skip
+    if qemu and config.current.get("ostype") == "l26":
+        process.growing_since = process.started
     with contextlib.suppress(StartFailure):
         # Not every caller has made the checks of a start.
         process.pci = reserve_pci(cluster, node, entry.vmid, config)

@@ -11,7 +11,8 @@ from typing import TYPE_CHECKING
 
 from pve_lab.ha.rules import Compiled
 from pve_lab.ha.state import Service
-from pve_lab.pve.pvestatd import guest_memory, memory_used
+from pve_lab.pve.memory import memory_used
+from pve_lab.pve.pvestatd import guest_memory
 
 if TYPE_CHECKING:
     from pve_lab.ha.config import Resource

@@ -79,6 +79,7 @@ class Cpu:
     cores: int = 16
     cpus: int = 32
     mhz: str = "2000.000"
+    arch: str = "x86_64"
 
 
 @dataclass(slots=True)
@@ -90,6 +91,7 @@ class Running:
     :ivar mirrored: drives that QEMU still mirrors although the worker that wanted it was killed.
     :ivar pci: addresses that are reserved for it.
     :ivar memory: a text that a test has put into it. A live migration takes it along.
+    :ivar growing_since: when a Linux VM has booted, also on another node; None for one that has its full size.
     """
 
     vmid: int
@@ -102,6 +104,7 @@ class Running:
     mirrored: list[str] = field(default_factory=list)
     pci: list[str] = field(default_factory=list)
     memory: str = ""
+    growing_since: float | None = None
 
 
 @dataclass(slots=True)

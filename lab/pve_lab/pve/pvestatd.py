@@ -13,6 +13,7 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
 from pve_lab.pve.formats import parse_guest_config, parse_property_string, parse_size
+from pve_lab.pve.memory import Pages, pages_of
 from pve_lab.pve.parts import is_down
 
 if TYPE_CHECKING:
@@ -115,7 +116,7 @@ class Pvestatd:
             path = f"nodes/{node.name}/{folder}"
             for vmid in cluster.fs.vmids(path):
                 told = self._guest(view, node, type, vmid, f"{path}/{vmid}.conf", now)
-                memory += told.values["mem"] if told.running is not None else 0
+                memory += told.values["memhost"] if told.running is not None else 0
         storages = {}
         for storage, section in cluster.storages.definitions().items():
             backing = cluster.storages.active_backing(section, node.name)
@@ -134,7 +135,9 @@ class Pvestatd:
         if old is not None and (old.text, old.running, old.node, old.values["status"]) == (
             text, running, node.name, status,
         ):  # fmt: skip
-            return old
+            pages = pages_of(self._cluster, running, old.values["maxmem"]) if running else Pages()
+            if (pages.reported, pages.held) == (old.values["mem"], old.values["memhost"]):
+                return old
         config = self._cluster.fs.parsed(path, parse_guest_config)
         # Unlike status/current it tells the monitor's word: paused, inmigrate … (pvestatd.pm:update_qemu_status).
         values = guest_values(self._cluster, type, vmid, config, running) | {"status": status}
@@ -228,11 +231,6 @@ def _boot_disk(current: dict[str, str]) -> str:
     return ""
 
 
-def memory_used(cluster: Cluster, vmid: int, configured: int) -> int:
-    used = cluster.trait(vmid).memory_used
-    return min(configured, used) if used is not None else int(configured * 0.6)
-
-
 def _write_rate(cluster: Cluster, vmid: int, config: GuestConfig) -> int:
     """Bytes/s that a guest writes to its disks; every guest writes some logs."""
     entry = cluster.guest(vmid)
@@ -256,11 +254,12 @@ def guest_values(
     if not cpus:
         entry = cluster.guest(vmid)
         cpus = cluster.nodes[entry.node].cpu.cpus if entry else 1
-    used = memory_used(cluster, vmid, memory) if running else 0
+    pages = pages_of(cluster, running, memory) if running else Pages()
     return {
         "name": name, "status": "running" if running else "stopped",
         "template": int(current.get("template") == "1"), "maxcpu": cpus,
-        "cpu": cluster.trait(vmid).cpu_load if running else 0, "maxmem": memory, "mem": used, "memhost": used,
+        "cpu": cluster.trait(vmid).cpu_load if running else 0, "maxmem": memory,
+        "mem": pages.reported, "memhost": pages.held,
         "maxdisk": guest_disk(config, type), "disk": guest_disk(config, type) // 3 if running and type == "lxc" else 0,
         "started": running.started if running else 0.0, "swap": swap,
         "write_rate": _write_rate(cluster, vmid, config) if running else 0,

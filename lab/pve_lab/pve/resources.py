@@ -107,6 +107,8 @@ class Resources:
                             "disk": values["disk"]}  # fmt: skip
             if full:
                 row |= {key: values[key] for key in ("maxcpu", "maxmem", "maxdisk")}
+        if node.cpu.arch != "x86_64":
+            row["host-arch"] = node.cpu.arch
         if not online:
             row["status"] = "offline"
         return row

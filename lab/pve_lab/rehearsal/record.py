@@ -11,8 +11,9 @@ from dataclasses import dataclass, field
 from math import inf
 
 from pve_lab.pve.cluster import Cluster
+from pve_lab.pve.memory import memory_used
 from pve_lab.pve.pmxcfs import VmEntry
-from pve_lab.pve.pvestatd import guest_memory, memory_used
+from pve_lab.pve.pvestatd import guest_memory
 from pve_lab.pve.tasks import Task
 
 LOOK = 1.0

@@ -14,7 +14,8 @@ from typing import TYPE_CHECKING
 from pve_lab.errors import Die
 from pve_lab.guests.migrate.worker import Lost
 from pve_lab.pve.formats import render_bytes
-from pve_lab.pve.pvestatd import guest_memory, memory_used
+from pve_lab.pve.memory import pages_of
+from pve_lab.pve.pvestatd import guest_memory
 from pve_lab.sim.engine import Sim
 
 if TYPE_CHECKING:
@@ -45,7 +46,7 @@ class Ram:
         self.limit = limit
         configured = guest_memory(migration.config, "qemu")
         trait = cluster.trait(vmid)
-        self.used = float(max(PAGE, memory_used(cluster, vmid, configured)))
+        self.used = float(max(PAGE, pages_of(cluster, process, configured).touched))
         self.total = configured + VIDEO_MEMORY
         self.dirty_rate = 0.0 if process.qmpstatus == "paused" else trait.dirty_rate
         self.hot = float(trait.working_set if trait.working_set is not None else self.used / 10)

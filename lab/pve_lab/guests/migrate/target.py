@@ -102,6 +102,7 @@ class Target:
         if process is not None:
             self.process.started = m.engine.now
             self.process.memory = process.memory
+            self.process.growing_since = process.growing_since
 
     def _room(self, item: LocalVolume) -> Volume:
         """Allocate a volume for a disk that will be mirrored (QemuServer.pm:vm_migrate_alloc_nbd_disks).

@@ -153,6 +153,7 @@ class Tunnel:
             yield from checked_start(cluster, self.node, self.to.vmid, config, machine, self.task)
             process = launch(cluster, self.node, self.entry, config, machine)
             process.qmpstatus, process.memory = "inmigrate", memory
+            process.growing_since = None
         if not self.node.powered:
             self.stop()
 
