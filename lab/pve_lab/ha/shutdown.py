@@ -4,6 +4,9 @@
 
 from __future__ import annotations
 
+import re
+from functools import partial
+from math import inf
 from typing import TYPE_CHECKING
 
 from pve_lab.guests.power import shutdown_ct, shutdown_vm
@@ -13,7 +16,7 @@ from pve_lab.pve.daemons import proxy_stop
 from pve_lab.sim.engine import Sim
 
 if TYPE_CHECKING:
-    from pve_lab.pve.node import Node
+    from pve_lab.pve.node import Node, Running
     from pve_lab.pve.tasks import Task
 
 GUEST_TIMEOUT = 180.0
@@ -54,18 +57,28 @@ def shut_down(cluster: Cluster, node: Node, kind: str) -> None:
 
 
 def _stop_all(cluster: Cluster, node: Node, task: Task) -> Sim:
-    """Shut every guest down that is not under HA, all at a time."""
-    tasks = []
-    for process in list(node.running.values()):
+    """Shut every guest down that is not under HA, the highest startup order first (API2/Nodes.pm, stopall)."""
+    groups: dict[float, list[tuple[Running, float]]] = {}
+    for process in node.running.values():
+        entry = cluster.guest(process.vmid)
         if cluster.ha.manages(f"{'vm' if process.type == 'qemu' else 'ct'}:{process.vmid}"):
             continue
+        startup = cluster.config(entry).current.get("startup", "") if entry else ""
+        order = re.search(r"(?:^|order=)(\d+)", startup)
+        down = re.search(r"\bdown=(\d+)", startup)
+        groups.setdefault(int(order[1]) if order else inf, []).append((process, int(down[1]) if down else GUEST_TIMEOUT))
+    for key in sorted(groups, reverse=True):
+        yield from _stop_group(cluster, node, groups[key], task)
+
+
+def _stop_group(cluster: Cluster, node: Node, group: list[tuple[Running, float]], task: Task) -> Sim:
+    """Shut the guests of one order down, all at a time and each with its timeout."""
+    tasks = []
+    for process, timeout in group:
         qemu = process.type == "qemu"
-        task.log(f"Stopping {'VM' if qemu else 'CT'} {process.vmid} (timeout = {GUEST_TIMEOUT:.0f} seconds)")
+        task.log(f"Stopping {'VM' if qemu else 'CT'} {process.vmid} (timeout = {timeout:.0f} seconds)")
         shutdown = shutdown_vm if qemu else shutdown_ct
-
-        def worker(own: Task, vmid: int = process.vmid, shutdown=shutdown) -> Sim:  # type: ignore[no-untyped-def]
-            yield from shutdown(cluster, node, vmid, own, timeout=GUEST_TIMEOUT, force=True)
-
+        worker = partial(shutdown, cluster, node, process.vmid, timeout=timeout, force=True)
         kind = "qmshutdown" if qemu else "vzshutdown"
         tasks.append(cluster.tasks.fork_worker(node, kind, str(process.vmid), "root@pam", worker))
     for other in tasks:
