@@ -11,16 +11,56 @@ import copy
 import math
 import re
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import combinations
 from typing import Any
 
+from pve_lab.pve.pvestatd import guest_memory
 from tests.helpers.client import Lab
-from tests.integration.chaos.full import MIB, seconds, used_mib
 
 _OFF = ("qmshutdown", "qmstop", "vzshutdown", "vzstop", "vzmigrate")
 _ON = ("qmstart", "vzstart")
+_NOT_FAILED = ("OK", "WARNINGS", "RUNNING")
 _REBOOT_S = 1800
+
+
+@dataclass(frozen=True)
+class Span:
+    """The time from the request to shut a guest down until it has booted, by the lab's clock."""
+
+    vmid: int
+    began: float
+    ended: float
+
+
+def allowed_s(plain_reboot_s: float) -> float:
+    """Return the longest downtime of a guest that is no worse than its plain reboot."""
+    return 1.2 * plain_reboot_s + 30
+
+
+def worse_than_reboot(real: dict[int, float], plain: dict[int, float]) -> list[int]:
+    """Return the guests that were down for longer than their plain reboot allows."""
+    return [vmid for vmid in sorted(real) if real[vmid] > allowed_s(plain[vmid])]
+
+
+def down_together(down: list[Span], homes: dict[int, str]) -> list[tuple[Span, Span]]:
+    """Return each two spans that overlap although their guests have different homes."""
+    return [
+        (one, other)
+        for one, other in combinations(down, 2)
+        if homes[one.vmid] != homes[other.vmid] and max(one.began, other.began) < min(one.ended, other.ended)
+    ]
+
+
+def places(lab: Lab) -> dict[int, str]:
+    """Return the node of each guest that runs."""
+    return {vmid: name for name, node in lab.cluster.nodes.items() for vmid in node.running}
+
+
+def needed_memory(lab: Lab, vmid: int) -> int:
+    """Return the bytes that a guest uses once it has run for a while."""
+    entry = lab.cluster.guest(vmid)
+    return lab.cluster.trait(vmid).memory_used or int(0.6 * guest_memory(lab.cluster.config(entry), entry.type))
 
 
 def outages(lab: Lab) -> dict[int, int]:
@@ -31,14 +71,22 @@ def outages(lab: Lab) -> dict[int, int]:
     return found
 
 
-def downtimes(lab: Lab, cluster: dict[str, Any], since: float = 0) -> dict[int, float]:
+def spans(lab: Lab, since: float = 0) -> list[Span]:
+    """Return each time for which a guest did not serve. Those of one guest do not overlap."""
+    found = []
+    served_from: dict[int, float] = {}
+    for vmid, shut_down, started in _times_off(lab, since):
+        began = max(shut_down, served_from.get(vmid, 0))
+        served_from[vmid] = started + lab.cluster.trait(vmid).boot_seconds
+        found.append(Span(vmid, began, served_from[vmid]))
+    return found
+
+
+def downtimes(lab: Lab, since: float = 0) -> dict[int, float]:
     """Return by VMID the seconds from each request to shut down until the guest has booted, and of its live pauses."""
     found: dict[int, float] = {}
-    served_from: dict[int, float] = {}
-    for vmid, began, ended in _times_off(lab, since):
-        began = max(began, served_from.get(vmid, 0))
-        served_from[vmid] = ended + seconds(cluster["guests"][vmid], "boot_time")
-        found[vmid] = found.get(vmid, 0) + served_from[vmid] - began
+    for span in spans(lab, since):
+        found[span.vmid] = found.get(span.vmid, 0) + span.ended - span.began
     for task in _tasks(lab, since):
         if task["type"] == "qmigrate":
             log = lab.get(f"/nodes/{task['node']}/tasks/{task['upid']}/log", {"limit": 100_000})
@@ -59,18 +107,29 @@ def _times_off(lab: Lab, since: float) -> Iterator[tuple[int, int, int]]:
     for task in _tasks(lab, since):
         if task["type"] in _OFF:
             off.setdefault(int(task["id"]), task["starttime"])
-        elif task["type"] in _ON and int(task["id"]) in off:
+        elif task["type"] in _ON and int(task["id"]) in off and task.get("status", "OK").startswith(_NOT_FAILED):
             yield int(task["id"]), off.pop(int(task["id"])), task.get("endtime", task["starttime"])
 
 
-def rebooting_each_node(cluster: dict[str, Any]) -> float:
-    """Return the downtime of all guests if the nodes just reboot, one after the other."""
+def rebooting_each_node(cluster: dict[str, Any]) -> dict[int, float]:
+    """Return the downtime of each guest if the nodes just reboot, one after the other."""
     lab = Lab.from_dict(copy.deepcopy(cluster))
     lab.advance(240)
     for node in cluster["nodes"]:
-        lab.post(f"/nodes/{node}/status", {"command": "reboot"})
-        lab.advance(_REBOOT_S)
-    return sum(downtimes(lab, cluster).values())
+        _reboot(lab, node)
+    return downtimes(lab)
+
+
+def _reboot(lab: Lab, name: str) -> None:
+    """Reboot a node, and wait until its guests run again."""
+    node, began, before = lab.cluster.nodes[name], lab.cluster.engine.now, places(lab)
+    lab.post(f"/nodes/{name}/status", {"command": "reboot"})
+    while node.boot_time < began or places(lab) != before:
+        assert lab.cluster.engine.now < began + _REBOOT_S, (
+            f"the guests of {name} have not come back from a plain reboot"
+        )
+        lab.advance(10)
+    lab.advance(30)
 
 
 @dataclass(frozen=True)
@@ -79,13 +138,18 @@ class Ways:
 
     :ivar trips: the way there and back, for each node that it can get to.
     :ivar stay: the reboot of its node, if that waits for no other guest.
+    :ivar order: its place in the startup order.
+    :ivar up: how long the next guest waits after its start.
     """
 
     trips: dict[str, float]
     stay: float
-    shutdown: int
+    shutdown: float
     used: int
     ha: bool
+    vmid: int
+    order: float
+    up: int
 
     @property
     def live(self) -> list[str]:
@@ -93,22 +157,31 @@ class Ways:
 
 
 class Choices:
-    """The choices for the guests of each node, while those of the others are at home."""
+    """The choices for the guests of each node, while those of the others are at home.
 
-    def __init__(self, cluster: dict[str, Any]) -> None:
+    So only one home is down at a time. A trip that costs a guest more than its ``plain`` reboot allows is no choice.
+    """
+
+    def __init__(self, cluster: dict[str, Any], plain: dict[int, float]) -> None:
         lab = Lab.from_dict(copy.deepcopy(cluster))
         self.free = {name: node.memory - node.own_memory for name, node in lab.cluster.nodes.items()}
         self.guests: dict[str, list[Ways]] = {name: [] for name in self.free}
-        for vmid, guest in cluster["guests"].items():
-            ways = _try_ways(cluster, vmid)
-            self.free[guest["node"]] -= ways.used
-            self.guests[guest["node"]].append(ways)
+        for vmid, home in places(lab).items():
+            ways = _try_ways(lab, cluster, vmid)
+            trips = {node: cost for node, cost in ways.trips.items() if cost <= allowed_s(plain[vmid])}
+            self.free[home] -= ways.used
+            self.guests[home].append(replace(ways, trips=trips))
         for guests in self.guests.values():
             guests.sort(key=lambda guest: -guest.used)
 
-    def best(self) -> float:
-        """Return the least downtime among the choices that keep the most HA-managed guests online."""
-        return sum(min(self._all_choices(guests))[1] for guests in self.guests.values())
+    def best(self) -> tuple[float, list[int]]:
+        """Return the least downtime among the choices that keep the most HA-managed guests online, and who stays."""
+        total, staying = 0.0, []
+        for guests in self.guests.values():
+            _ha_down, cost, vmids = self._best_of_node(guests)
+            total += cost
+            staying += vmids
+        return total, staying
 
     def administrator(self) -> float:
         """Return the downtime if what goes live migrates, the largest first and to the emptiest node."""
@@ -124,27 +197,46 @@ class Choices:
             total += _cost_of_staying(staying)
         return total
 
-    def _all_choices(self, guests: list[Ways]) -> Iterator[tuple[int, float]]:
-        numbers = range(len(guests))
-        for count in range(len(guests) + 1):
-            for chosen in combinations(numbers, count):
-                staying = [guests[number] for number in chosen]
-                moving = [guests[number] for number in numbers if number not in chosen]
-                cost = _cost_of_staying(staying) + _cheapest_packing(moving, dict(self.free))
+    def _best_of_node(self, guests: list[Ways]) -> tuple[float, float, list[int]]:
+        """Return how many HA-managed guests stay although they could migrate live, the downtime, and who stays."""
+        best: tuple[float, float, list[int]] = (math.inf, math.inf, [])
+        movable = [guest for guest in guests if guest.trips]
+        for count in range(len(movable) + 1):
+            for moving in combinations(movable, count):
+                gone = {guest.vmid for guest in moving}
+                staying = [guest for guest in guests if guest.vmid not in gone]
+                ha_down = sum(guest.ha and bool(guest.live) for guest in staying)
+                cost = _cost_of_staying(staying)
+                floor = cost + sum(min(guest.trips.values()) for guest in moving)
+                if (ha_down, floor) >= best[:2]:
+                    continue
+                cost += _cheapest_packing(list(moving), dict(self.free))
                 if cost < math.inf:
-                    yield sum(guest.ha and bool(guest.live) for guest in staying), cost
+                    best = min(best, (ha_down, cost, [guest.vmid for guest in staying]))
+        return best
 
 
 def _cost_of_staying(guests: list[Ways]) -> float:
-    slowest = max((guest.shutdown for guest in guests), default=0)
-    return sum(guest.stay + slowest - guest.shutdown for guest in guests)
+    """Return the downtime of guests that wait for each other as in a plain reboot, where HA's guests have no order."""
+    groups: dict[float, list[Ways]] = {}
+    for guest in sorted(guests, key=lambda guest: guest.vmid):
+        groups.setdefault(-1 if guest.ha else guest.order, []).append(guest)
+    total = waiting = 0.0
+    # A group waits for the shutdowns of all that start before it, and then for their delays.
+    for _order, group in sorted(groups.items()):
+        waiting += max(guest.shutdown for guest in group)
+        for guest in group:
+            total += guest.stay - guest.shutdown + waiting
+            waiting += 0 if guest.ha else guest.up
+    return total
 
 
 def _cheapest_packing(guests: list[Ways], free: dict[str, int]) -> float:
     """Return the least cost of the trips with which all guests fit; infinite if they do not."""
     if not guests:
         return 0.0
-    if not all(guest.trips for guest in guests) or sum(guest.used for guest in guests) > sum(free.values()):
+    targets = {node for guest in guests for node in guest.trips}
+    if sum(guest.used for guest in guests) > sum(max(0, free[node]) for node in targets):
         return math.inf
     first, *others = guests
     floor = sum(min(guest.trips.values()) for guest in guests)
@@ -155,21 +247,36 @@ def _cheapest_packing(guests: list[Ways], free: dict[str, int]) -> float:
     return best
 
 
-def _try_ways(cluster: dict[str, Any], vmid: int) -> Ways:
+def _try_ways(lab: Lab, cluster: dict[str, Any], vmid: int) -> Ways:
     guest = cluster["guests"][vmid]
-    # Nodes with the same processor are alike for a guest that is alone.
-    others = {name: node["cpu"] for name, node in cluster["nodes"].items() if name != guest["node"]}
-    by_cpu = {
-        cpu: _round_trip(cluster, vmid, name) for cpu, name in {cpu: name for name, cpu in others.items()}.items()
-    }
-    trips = {name: by_cpu[cpu] for name, cpu in others.items() if by_cpu[cpu] < math.inf}
-    return Ways(trips, _stay(cluster, vmid), seconds(guest, "shutdown"), used_mib(guest) * MIB, "ha" in guest)
+    trips, tried = {}, {}
+    for name in lab.cluster.nodes:
+        if name == guest["node"]:
+            continue
+        # For a guest that is alone, nodes only differ in their CPU, and in whether they have its replica.
+        sort = (lab.get(f"/nodes/{name}/status")["cpuinfo"]["flags"], name in guest.get("replicate", ()))
+        if sort not in tried:
+            tried[sort] = _round_trip(cluster, vmid, name)
+        trips[name] = tried[sort]
+    startup = lab.cluster.config(lab.cluster.guest(vmid)).current.get("startup", "")
+    settings = dict(re.findall(r"(\w+)=(\d+)", startup))
+    return Ways(
+        trips=trips,
+        stay=_stay(cluster, vmid),
+        shutdown=lab.cluster.trait(vmid).shutdown_seconds,
+        used=needed_memory(lab, vmid),
+        ha="ha" in guest,
+        vmid=vmid,
+        order=float(settings.get("order", math.inf)),
+        up=int(settings.get("up", 0)),
+    )
 
 
 def _alone(cluster: dict[str, Any], vmid: int) -> Lab:
     """Return a lab with only this guest, outside HA. Its ISO is out, which costs no downtime."""
     guest = {key: value for key, value in cluster["guests"][vmid].items() if key not in ("iso", "ha")}
-    lab = Lab.from_dict(copy.deepcopy(cluster | {"guests": {vmid: guest}}))
+    rest = {key: value for key, value in cluster.items() if key not in ("ha", "backup_jobs", "routine")}
+    lab = Lab.from_dict(copy.deepcopy(rest | {"guests": {vmid: guest}}))
     lab.advance(15)
     return lab
 
@@ -177,9 +284,8 @@ def _alone(cluster: dict[str, Any], vmid: int) -> Lab:
 def _stay(cluster: dict[str, Any], vmid: int) -> float:
     """Return the downtime of a plain reboot."""
     lab = _alone(cluster, vmid)
-    lab.post(f"/nodes/{cluster['guests'][vmid]['node']}/status", {"command": "reboot"})
-    lab.advance(900)
-    return downtimes(lab, cluster)[vmid]
+    _reboot(lab, cluster["guests"][vmid]["node"])
+    return downtimes(lab)[vmid]
 
 
 def _round_trip(cluster: dict[str, Any], vmid: int, target: str) -> float:
@@ -190,10 +296,10 @@ def _round_trip(cluster: dict[str, Any], vmid: int, target: str) -> float:
         return 0
     if not _move_with_restart(lab, vmid, home, target):
         return math.inf
-    lab.advance(seconds(cluster["guests"][vmid], "boot_time"))
+    lab.advance(lab.cluster.trait(vmid).boot_seconds)
     if not (_move_live(lab, vmid, target, home) or _move_with_restart(lab, vmid, target, home)):
         return math.inf
-    return downtimes(lab, cluster)[vmid]
+    return downtimes(lab)[vmid]
 
 
 def _move_live(lab: Lab, vmid: int, source: str, target: str) -> bool:

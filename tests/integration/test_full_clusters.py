@@ -277,7 +277,7 @@ def test_the_plan_assumes_usual_times_until_it_knows_those_of_the_guest(ha):
     assert planned_move(lab)["assumed"] == ["shutdown", "boot"]
     (moved,) = succeeds(lab, "drain", node="pve1", pinned="auto", **TOKEN)["moves"]
     assert 150 <= moved["boot_s"] <= 160
-    real = downtimes(lab, {"guests": {100: SLOW}})[100]
+    real = downtimes(lab)[100]
     succeeds(lab, "drain", node="pve1", state="returned", **TOKEN)
     move = planned_move(lab)
     assert (move["assumed"], move["downtime"]) == ([], pytest.approx(real, rel=0.15))
@@ -326,6 +326,6 @@ def test_a_full_cluster_is_upgraded_as_planned(kind):
     lab = Lab.from_dict(copy.deepcopy(described))
     lab.advance(240)
     with scratch():
-        found = run(lab, described)
+        found = run(lab)
     assert not (found.refused or found.unfinished)
     assert found.peak <= min(100, found.planned_peak + 3)

@@ -66,7 +66,9 @@ def _stop_all(cluster: Cluster, node: Node, task: Task) -> Sim:
         startup = cluster.config(entry).current.get("startup", "") if entry else ""
         order = re.search(r"(?:^|order=)(\d+)", startup)
         down = re.search(r"\bdown=(\d+)", startup)
-        groups.setdefault(int(order[1]) if order else inf, []).append((process, int(down[1]) if down else GUEST_TIMEOUT))
+        groups.setdefault(int(order[1]) if order else inf, []).append(
+            (process, int(down[1]) if down else GUEST_TIMEOUT)
+        )
     for key in sorted(groups, reverse=True):
         yield from _stop_group(cluster, node, groups[key], task)
 

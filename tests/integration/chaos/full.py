@@ -10,8 +10,6 @@ from typing import Any
 
 from tests.integration.chaos.ordinary import DISC, DONGLE, PROCESSORS
 
-MIB = 2**20
-
 
 @dataclass(frozen=True)
 class Kind:
@@ -35,6 +33,7 @@ KINDS = {
     "homelab": Kind((3,), (16, 32, 32), (2, 4, 4, 8), 2, "1Gbit", _NAS, 0.3, 0.35, 0.1, 0.2),
     "office": Kind((3, 4), (64, 64, 96), (4, 8, 16, 24), 4, "10Gbit", _NAS, 0.6, 0.15, 0.4, 0.5),
     "company": Kind((4, 5), (256, 384, 512), (16, 32, 64, 96), 28, "25Gbit", _CEPH, 0.95, 0.05, 0.4, 0.7),
+    "two_nodes": Kind((2,), (16, 32, 32), (2, 4, 4, 8), 2, "1Gbit", _NAS, 0.5, 0.35, 0.1, 0.4),
 }
 
 
@@ -67,14 +66,59 @@ def draw(kind_name: str, seed: int) -> dict[str, Any]:
         },
         "nodes": nodes,
         "storages": {
-            "local": {"type": "dir", "path": "/var/lib/vz", "content": "iso,vztmpl,backup", "size": "94G"},
+            "local": {"type": "dir", "path": "/var/lib/vz", "content": "iso,vztmpl,backup,snippets", "size": "94G"},
             "local-lvm": thin,
             "common": dict(kind.shared),
         },
         "guest_defaults": {"onboot": 1},
         "guests": guests,
     }
-    return cluster | ({"ceph": {"osds": 6}} if kind.shared is _CEPH else {})
+    if kind.shared is _CEPH:
+        cluster["ceph"] = {"osds": 6}
+    if len(nodes) == 2:
+        cluster["qdevice"] = True
+    for add_trait in (_add_pair, _add_startup_orders, _add_snippets, _add_preferred_nodes):
+        if dice.random() < 0.6:
+            add_trait(dice, cluster)
+    return cluster
+
+
+def _add_pair(dice: random.Random, cluster: dict[str, Any]) -> None:
+    """Put a name server on each of two nodes, without a rule that keeps them apart."""
+    server = {"type": "ct", "memory": "256M", "memory_used": "128M", "shutdown": "2s", "boot_time": "5s"}
+    server["disk"] = dice.choice(("common:2G", "local-lvm:2G"))
+    for number, node in enumerate(dice.sample(list(cluster["nodes"]), 2)):
+        cluster["guests"][200 + number] = server | {"node": node, "name": f"dns{number}"}
+
+
+def _add_startup_orders(dice: random.Random, cluster: dict[str, Any]) -> None:
+    for guest in cluster["guests"].values():
+        if dice.random() < 0.4:
+            order = dice.choice(("order=1,up=30", "order=2,up=10", "order=2", "order=3"))
+            guest["startup"] = f"{order},{guest['startup']}" if "startup" in guest else order
+
+
+def _add_snippets(dice: random.Random, cluster: dict[str, Any]) -> None:
+    """Give some VMs a cloud-init snippet that only their own node has, so that they start nowhere else."""
+    for vmid, guest in cluster["guests"].items():
+        if guest.keys().isdisjoint({"type", "ostype", "iso", "ha"}) and dice.random() < 0.4:
+            snippet = f"snippets/init-{vmid}.yaml"
+            guest["cicustom"] = f"user=local:{snippet}"
+            guest["cloudinit"] = guest["disk"].partition(":")[0]
+            volume = {"storage": "local", "node": guest["node"], "volume": snippet, "size": "1K"}
+            cluster.setdefault("volumes", []).append(volume)
+
+
+def _add_preferred_nodes(dice: random.Random, cluster: dict[str, Any]) -> None:
+    """Let HA bring most of its guests back to the nodes that they are on."""
+    rules = {}
+    for vmid, guest in cluster["guests"].items():
+        if "ha" in guest and dice.random() < 0.7:
+            nodes = [f"{name}:{2 if name == guest['node'] else 1}" for name in cluster["nodes"]]
+            resource = f"{guest.get('type', 'vm')}:{vmid}"
+            rules[f"home{vmid}"] = {"type": "node-affinity", "resources": [resource], "nodes": nodes}
+    if rules:
+        cluster["ha"] = {"rules": rules}
 
 
 def used_mib(guest: dict[str, Any]) -> int:
