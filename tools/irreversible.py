@@ -109,7 +109,7 @@ STEPS = {
         places=(
             "execution/node/restart.py:restart_node restart",
             "execution/node/restart.py:COMMAND restart",
-            "execution/power/reboot.py:_reboot restart",
+            "execution/power/reboot.py:reboot_script restart",
         ),
     ),
     "install": Step(
@@ -306,7 +306,6 @@ HARMLESS = {
         "execution/packages/selection.py:verify install",
         "execution/storage/old_disks.py:old_disk_rows destroy",
         "execution/upgrade/effect.py:old_services restart",
-        "execution/upgrade/service.py:_onboot_command unlock",
         "model/zfs/datasets.py:unpin_commands destroy",
         "model/cluster/move_failure.py:explain_move destroy",
         "model/cluster/move_failure.py:new_root_key_command rm",
@@ -334,7 +333,7 @@ HARMLESS = {
         "execution/remote/belongings.py:_leave_pool delete=",
         "execution/replication/policy.py:create_rules DELETE",
         "execution/replication/writes.py:_send delete=",
-        "execution/upgrade/service.py:_set_onboot unlock",
+        "execution/upgrade/settings.py:_parameters delete= unlock",
         "execution/packages/major.py:switch rm",
     ),
     "A run of a replication job that would follow anyway": (

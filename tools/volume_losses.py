@@ -78,6 +78,7 @@ SPARED = {
     ),
     "It reads, or removes a setting, a task or a record": (
         "api/tasks.py:cancel",
+        "execution/upgrade/settings.py:_parameters",
         "execution/datacenter/cluster_options.py:_write",
         "execution/drift/ha_placement.py:_write_ha_rule",
         "execution/executor/ha_rules.py:switch_rule",

@@ -32,11 +32,12 @@ options:
     description:
       - V(load) checks O(files) as C(--syntax-check) would.
       - V(wait) waits for migrations in progress from the node, V(wait_back) for those to it.
+      - V(start) starts the guests that the drain has shut down, once maintenance mode has ended.
       - V(add) records O(guests). V(due) returns the recorded guests that run again.
       - V(settle) removes O(guests) from the record, and warns of the others. V(abandon) then removes those too.
     type: str
     required: true
-    choices: [load, wait, wait_back, add, due, settle, abandon]
+    choices: [load, wait, wait_back, start, add, due, settle, abandon]
   guests:
     description: Guests as in RV(pve.mobility.drain#module:guests).
     type: list
@@ -87,13 +88,18 @@ from ..module_utils.api.errors import Invalid
 from ..module_utils.argument_spec import spec
 from ..module_utils.execution.drain.hooks import OwedHooks, wait_for_moves
 from ..module_utils.execution.drain.request import from_options
+from ..module_utils.execution.drain.restore import start_before_failback
 from ..module_utils.planning.guest_actions import ACTIONS
 from ..module_utils.surface import Call, main
 from ..module_utils.work.record import RECORD_OPTIONS
 
 SPEC = spec(
     node={"type": "str", "required": True},
-    step={"type": "str", "required": True, "choices": ["load", "wait", "wait_back", "add", "due", "settle", "abandon"]},
+    step={
+        "type": "str",
+        "required": True,
+        "choices": ["load", "wait", "wait_back", "start", "add", "due", "settle", "abandon"],
+    },
     guests={"type": "list", "elements": "dict", "default": []},
     files={"type": "list", "elements": "str", "default": []},
     journal={"type": "path"},
@@ -114,6 +120,8 @@ def work(call: Call) -> dict[str, Any]:
         if call.check:
             return {"changed": False}
         return wait_for_moves(call.session, request, call.report, returning=params["step"] == "wait_back")
+    if params["step"] == "start":
+        return {"changed": not call.check and start_before_failback(call.session, request)}
     hooks = OwedHooks(call.session, request, check=call.check)
     if params["step"] == "add":
         return hooks.add(guests)

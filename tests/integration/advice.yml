@@ -149,14 +149,12 @@ execution/offsite/restore_guest.py:
   zfs rename: test_offsite_restore::test_an_old_replica_is_kept_and_the_remedy_works
   zfs set: test_advice_elsewhere::test_a_restored_disk_that_stayed_thin
 execution/power/reboot.py:
-  ha-manager set --state started: sent
   qm stop: sent
   qm wait --timeout: sent
   qm|pct stop: test_power::test_the_command_for_a_vm_that_ignores_its_button_lets_the_upgrade_go_on
   qm|pct shutdown --timeout: sent
   qm|pct start: sent
   systemctl reboot: sent
-  systemctl start: sent
   systemctl stop: test_power::test_the_command_for_a_vm_that_ignores_its_button_lets_the_upgrade_go_on
 execution/packages/apt.py:
   apt-get -s: looks
@@ -245,13 +243,17 @@ execution/upgrade/finish.py:
   dpkg --audit: looks
   ha-manager crm-command node-maintenance: like test_advice_guests::test_a_refused_move[maintenance]
   pveversion -v: looks
+execution/upgrade/ha_stayers.py:
+  ha-manager status: looks
 execution/upgrade/node.py:
   proxmox-boot-tool kernel pin: test_eight_to_nine::test_the_kernel_that_has_booted_is_pinned_as_advised
 execution/upgrade/service.py:
   ceph osd unset: test_advice_nodes::test_noout_that_is_left_set
   ceph osd unset-group: test_upgrade_oddities::test_noout_that_cannot_be_cleared_is_named
   ha-manager crm-command node-maintenance: test_advice_nodes::test_all_that_an_abandoned_upgrade_still_holds
-  qm|pct set --onboot: test_advice_nodes::test_all_that_an_abandoned_upgrade_still_holds
+  ha-manager set --state: test_ha_stayers::test_giving_up_fails_until_the_printed_commands_have_given_it_back
+execution/upgrade/settings.py:
+  qm|pct set: test_advice_nodes::test_all_that_an_abandoned_upgrade_still_holds
 execution/upgrade/node_health.py:
   apt-get install: system/programs/test_bootable::test_the_advice_builds_the_modules_of_the_next_kernel
   dkms autoinstall: system/programs/test_bootable::test_the_advice_builds_the_modules_of_the_next_kernel

@@ -208,13 +208,13 @@ def test_an_upgrade_reboots_them_with_their_nodes(stay):
     assert all(row["outage_s"] < 200 for node in job.report["nodes"] for row in node["stopped"])
 
 
-def test_the_plan_counts_the_installation_for_a_stayer_that_maintenance_mode_would_move():
+def test_the_plan_counts_that_an_ha_managed_stayer_shuts_down_last():
     rule = {"type": "node-affinity", "resources": ["vm:100"], "nodes": "pve1"}
     guests = {100: vm(1, ha=True), 301: vm(1, ha=True), 302: vm(1)}
     lab = start(guests, ha={"settled": True, "rules": {"prefer": rule}})
     with scratch():
         managed, plain = upgrade(lab, check=True, nodes=["pve1"], stay="301,302").planned.stays
-    assert managed.downtime - plain.downtime == 180
+    assert plain.downtime - managed.downtime == 20
 
 
 def test_a_busy_disk_gets_its_time_while_another_disk_of_the_vm_takes_the_link():

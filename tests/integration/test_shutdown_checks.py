@@ -93,10 +93,12 @@ def test_a_bridge_that_is_gone_is_found_by_the_shell():
 def test_rebalancing_is_refused_until_a_rule_keeps_the_guest_on_its_node():
     busy = {101: {"disk": "nas:1G", "ha": True}}
     lab = start({100: WITH_DONGLE | {"ha": True}} | busy, datacenter={"crs": {"ha-rebalance-on-start": 1}})
-    assert "ha-rebalance" in upgrade(lab).error
+    assert "ha-rebalance" in fails(lab, "drain", **AUTO)
     rule = {"rule": "home", "type": "node-affinity", "resources": "vm:100", "nodes": "pve1", "strict": 1}
     lab.post("/cluster/ha/rules", rule)
-    assert not upgrade(lab, check=False).error
+    with scratch():
+        succeeds(lab, "drain", **AUTO)
+        succeeds(lab, "drain", node="pve1", state="restored")
     assert hardware(lab)[100][:2] == ("pve1", True)
 
 

@@ -119,9 +119,6 @@ def test_ha_is_not_asked_to_start_a_vm_whose_disk_is_being_moved(step):
     lab = start({106: WITH_DONGLE | {"ha": True}})
     done = upgrade(lab, step, lambda: move_disk_of(lab, 106))
     lab.advance(HOUR)
-    if step == "end_round":
-        assert "disks is being moved" in done.error
-        done = upgrade(lab)
     assert not done.error and hardware(lab)[106][:2] == ("pve1", True)
     assert {task["status"] for task in tasks(lab, "qmstart", 106)} == {"OK"}
 
@@ -176,14 +173,14 @@ def test_guests_run_while_ceph_delays_the_reboot():
     assert lab.engine.now - began > 1200 and outages(lab)[105] < PLAIN_REBOOT_S + 200
 
 
-def test_maintenance_mode_stays_on_if_its_end_would_bring_guests_back():
+def test_an_ha_managed_guest_runs_meanwhile_although_maintenance_mode_stays_on():
     rules = {"home": {"type": "node-affinity", "resources": "vm:110", "nodes": "pve1"}}
     guests = {105: WITH_DONGLE, 106: WITH_DONGLE | {"ha": True}, 110: {"disk": "nas:1G", "ha": True}}
     lab = start(guests, ha={"rules": rules})
     before = hardware(lab)
     done = upgrade(lab, "allow_restarts", lambda: restore_on(lab))
     assert not done.error and len(tasks(lab, "qmigrate", 110)) == 2
-    assert outages(lab)[106] > HOUR and done.text.count("106 vm106 cannot start in HA maintenance mode") == 1
+    assert outages(lab)[106] < PLAIN_REBOOT_S
     assert outages(lab)[105] < PLAIN_REBOOT_S and hardware(lab) == before
 
 

@@ -34,7 +34,7 @@ def _check_lifelines(shutdown: GuestShutdown) -> Iterator[Finding]:
     if config is None:
         return
     gateway = gateway_address(shutdown.state, guest)
-    starts_at_boot = config.onboot or shutdown.managed
+    starts_at_boot = config.onboot or shutdown.managed or shutdown.state.managed(guest)
     node_brings_it_back = shutdown.occasion is Occasion.REBOOT and starts_at_boot
     found = []
     if config.controller:

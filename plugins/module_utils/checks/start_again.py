@@ -65,7 +65,8 @@ def check_start_on_own_node(shutdown: GuestShutdown) -> Iterator[Finding]:
     start = MoveFacts.for_start(shutdown, node)
     for check in _CHECKS:
         for found in check(start):
-            if remedy := _remedy_if_certain(found, config):
+            is_untried = shutdown.visiting and found.severity is Severity.BLOCK and found.id != capacity.MEMORY.id
+            if remedy := found.remedy if is_untried else _remedy_if_certain(found, config):
                 yield _cannot_start(shutdown, f": {found.message}", remedy, cause=found.id)
 
 

@@ -34,9 +34,11 @@ from ..model.guests.placement import WantedRule
 from ..model.records.left_behind import DATASET, FAILBACK, LIST_DATASETS, kept_datasets, recorded_leftovers
 from ..model.records.notes import NoteKind, note_kind
 from ..model.records.record import (
+    BOOT_OPTIONS,
     DETACHED,
     EMPTIED,
     FORMAT,
+    FROM_HA,
     HELD,
     REMINDER,
     RESTORED,
@@ -47,7 +49,7 @@ from ..model.records.record import (
     printable_line,
     summarize_unfinished_work,
 )
-from ..model.records.recovery import AWAITED, FROM_HA, RecoveryPhase, local_disks
+from ..model.records.recovery import AWAITED, RecoveryPhase, local_disks
 from ..model.state import ClusterState
 from ..model.verdicts import pending_undo
 from ..work.record import Records
@@ -89,6 +91,7 @@ _FLAGS = {
     HELD: "Disabled replication jobs: {}",
     AWAITED: "Replication jobs that have not made their new copy: {}",
     FROM_HA: "Ignored by HA, with the state that they get again: {}",
+    BOOT_OPTIONS: "Start at boot or its order is changed for: {}",
     DETACHED: "Taken out of HA and replication: {}",
 }
 _DRAIN_VARIABLES = {

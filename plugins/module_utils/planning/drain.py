@@ -26,6 +26,7 @@ from .placement.budgets import budget_problems, budgets_of
 from .placement.capacity import NO_MEMORY
 from .placement.choice import log_choices
 from .placement.estimate import Rates
+from .placement.home import Homes
 from .placement.moves import find_node, judge_cluster_scope
 from .placement.placed import HeldGuest
 from .placement.plan import Bounds, Fate, How, Plan, Stay, Step, StepKind, fingerprint
@@ -110,7 +111,12 @@ def _plan_and_judge(state: ClusterState, node: str, policy: Policy) -> JudgedPla
     budgets = budgets_of(state.guests, policy.max_down)
     least_downtime = policy.pinned is Pinned.AUTO
     timed = schedule_moves(
-        placing.placed.values(), rates, policy.limits, budgets=budgets, least_downtime=least_downtime
+        placing.placed.values(),
+        rates,
+        policy.limits,
+        budgets=budgets,
+        homes=Homes(options.homes),
+        least_downtime=least_downtime,
     )
     if not timed.moves:
         # Nothing is sent.

@@ -15,7 +15,7 @@ from ...module_utils.planning.upgrade.window import WindowForecast
 from ..terminal import software
 from ..terminal.plan import interruptions, shared_nodes, steps, title
 from ..terminal.progress import size
-from ..terminal.ways import ha_limit_line, is_noteworthy, off_for, pending_lines, price_of, way_of
+from ..terminal.ways import ha_lines, is_noteworthy, off_for, pending_lines, price_of, way_of
 from . import page, plan_picture
 
 _HOW = {
@@ -46,7 +46,7 @@ def values(
         "moves": [{**move, "note": _note(move)} for move in plan["moves"]],
         "held": [{**stay, "word": _word(stay)} for stay in plan["stays"] if stay["fate"] != "stays"],
         "price": price_of(plan["moves"], plan["stays"]),
-        "shutdown_notes": list(filter(None, [*pending_lines(rows), ha_limit_line(rows)])),
+        "shutdown_notes": [*pending_lines(rows), *ha_lines(rows)],
         "old_qemu": [stay for stay in staying if OLD_QEMU in stay["findings"]],
         "quiet": [stay for stay in staying if OLD_QEMU not in stay["findings"]],
         "timeline": plan_picture.timeline(plan, [node.name for node in state.nodes]),

@@ -27,7 +27,7 @@ from .guests import guest_lines
 from .outlook import outlook_lines
 from .progress import size
 from .software import software_lines
-from .ways import guest_label, ha_limit_line, is_noteworthy, pending_lines, price_of
+from .ways import guest_label, ha_lines, is_noteworthy, pending_lines, price_of
 
 _STEP_HEADS = ("Step", "Migrations", "To", "Time", "Peak memory", "")
 ROWS = 30
@@ -150,12 +150,12 @@ def _warnings(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
 
 
 def _shutdown_lines(rows: Sequence[Mapping[str, Any]]) -> Iterator[tuple[str, str | None]]:
-    """Yield the pending changes that these moves and stays apply, and HA's time limits."""
+    """Yield the pending changes that these moves and stays apply, and what HA does to their guests."""
     pending = pending_lines(rows)
     yield from ((f"  {text}", "yellow") for text in pending[:ROWS])
     if len(pending) > ROWS:
         yield f"  … and {len(pending) - ROWS} more guests with pending changes", "yellow"
-    if text := ha_limit_line(rows):
+    for text in ha_lines(rows):
         yield f"  {text}", None
 
 

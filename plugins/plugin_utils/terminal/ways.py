@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 from ...module_utils.common.grouped import group_by_key
@@ -71,13 +71,16 @@ def pending_lines(rows: Iterable[Row]) -> list[str]:
     return [f"{label}  its restart applies pending changes: {', '.join(names)}" for label, names in keys.items()]
 
 
-def ha_limit_line(rows: Iterable[Row]) -> str:
-    """Return when HA kills the guests of these moves and stays; empty if it shuts none down."""
+def ha_lines(rows: Sequence[Row]) -> Iterator[str]:
+    """Yield when HA kills the guests of these moves and stays, and which of them it does not protect."""
     by_limit = group_by_key((row["killed_after"], guest_label(row)) for row in rows if row.get("killed_after"))
     parts = []
     for limit, labels in sorted(by_limit.items()):
         parts.append(f"{format_short_list(list(dict.fromkeys(labels)))} after {format_duration(limit)}")
-    return f"HA kills a guest that has not shut down in time: {'; '.join(parts)}." if parts else ""
+    if parts:
+        yield f"HA kills a guest that has not shut down in time: {'; '.join(parts)}."
+    if ignored := [guest_label(row) for row in rows if row.get("unprotected")]:
+        yield f"HA does not protect a guest that stays while its node is upgraded: {format_short_list(ignored)}."
 
 
 def guest_label(row: Row) -> str:

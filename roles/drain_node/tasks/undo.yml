@@ -21,12 +21,6 @@
     - drain_node_maintenance | bool or 'maintenance' in drain_node_status.work | map(attribute='flags') | flatten | map(attribute='kind')
 
 - name: Take the node out of maintenance mode
-  pve.mobility.node_maintenance:
-    node: "{{ drain_node_name }}"
-    state: inactive
-    timeout: "{{ drain_node_maintenance_timeout }}"
-  delegate_to: "{{ drain_node_delegate }}"
-  register: drain_node_switched
   when:
     - drain_node_maintenance | bool or 'maintenance' in drain_node_own | map(attribute='flags') | flatten | map(attribute='kind')
     # The next task refuses to interfere with other work.
@@ -35,6 +29,29 @@
   vars:
     drain_node_own: "{{ drain_node_status.work | selectattr('title', 'match', '(?i)drain of ' ~ drain_node_name | regex_escape ~ '$') }}"
     drain_node_others: "{{ drain_node_status.work | rejectattr('kind', 'eq', 'drain') }}"
+  block:
+    - name: Ask for the end of maintenance mode, because guests are off
+      pve.mobility.node_maintenance: {node: "{{ drain_node_name }}", state: inactive, wait: false}
+      delegate_to: "{{ drain_node_delegate }}"
+      register: drain_node_leaving
+      when: drain_node_own | selectattr('stopped') | list != []
+
+    - name: Start them while HA brings its other guests back
+      pve.mobility.drain_hooks:
+        step: start
+        node: "{{ drain_node_name }}"
+        take_over: "{{ drain_node_take_over }}"
+        record: "{{ drain_node_record or omit }}"
+        journal: "{{ drain_node_journal or omit }}"
+      when: drain_node_leaving.to_return | default([]) != []
+
+    - name: End maintenance mode, and wait for those guests
+      pve.mobility.node_maintenance:
+        node: "{{ drain_node_name }}"
+        state: inactive
+        timeout: "{{ drain_node_maintenance_timeout }}"
+      delegate_to: "{{ drain_node_delegate }}"
+      register: drain_node_switched
 
 - name: Start or migrate the guests between the hooks
   block:

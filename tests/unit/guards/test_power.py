@@ -59,25 +59,25 @@ def test_a_drain_only_shuts_down_planned_guests_that_still_run_on_its_node(guest
 
 
 @pytest.mark.parametrize(
-    ("limit", "only", "just_stopped", "shut_down", "refused"),
+    ("limit", "just_stopped", "shut_down", "refused"),
     [
-        (2, None, None, [104, 105], []),
-        (2, [105], None, [105], []),
-        (1, None, None, [], [104, 105]),
-        (2, None, 104, [105], []),
+        (2, None, [104, 105], []),
+        (1, None, [], [104, 105]),
+        (2, 104, [105], []),
     ],
 )
-def test_a_drain_beyond_max_down_shuts_nobody_down(limit, only, just_stopped, shut_down, refused, monkeypatch):
-    def in_one_group(_state, guests, _timeout):
+def test_a_drain_beyond_max_down_shuts_nobody_down(limit, just_stopped, shut_down, refused, monkeypatch):
+    def in_one_group(_state, guests, _timeout, _from_ha):
         return [[SimpleNamespace(guest=guest, servers=()) for guest in guests]]
 
     def on_its_node(_session, guest):
         return Power(stopped(guest) if guest.vmid == just_stopped else guest, TaskList())
 
+    monkeypatch.setattr(stop, "taken_from_ha", Mock())
     monkeypatch.setattr(stop, "plan_shutdowns", in_one_group)
     monkeypatch.setattr(stop, "read_power", on_its_node)
     work = drain([replace(VM, vmid=vmid, tags=("dns",)) for vmid in (104, 105)], max_down={"dns": limit})
-    assert [item.guest.vmid for group in work._plan(only) for item in group] == shut_down
+    assert [item.guest.vmid for group in work._plan() for item in group] == shut_down
     assert sorted(work.state.not_stopped) == refused
 
 
@@ -89,7 +89,7 @@ def test_a_drain_beyond_max_down_shuts_nobody_down(limit, only, just_stopped, sh
         (MANAGED, True, 600, call.post(f"{VM.path}/status/shutdown", {"timeout": 600})),
         (MANAGED, False, 60, call.put("/cluster/ha/resources/vm:104", {"state": "stopped"})),
         (MANAGED, False, 61, None),
-        (replace(VM, status="inmigrate"), True, 0, call.post(f"{VM.path}/status/stop")),
+        (replace(VM, status="inmigrate"), True, 0, call.post(f"{VM.path}/status/stop", {})),
     ],
 )
 def test_a_guest_gets_its_time_and_only_a_stranded_vm_is_stopped(guest, may_set_limit, chosen_s, sent, monkeypatch):

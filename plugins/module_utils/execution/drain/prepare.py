@@ -96,8 +96,6 @@ def prepare_drain(work: DrainRecord, request: DrainRequest, report: Report) -> P
     session, plan = work.session, request.plan
     rights = read_rights(session)
     require_privileges(rights, ["drain"], "to plan the migrations")
-    plain_reboot = request.stops_later and "restart" not in work.record.safeguards
-    request = replace(request, policy=replace(request.policy, plain_reboot=plain_reboot))
     findings: list[Finding] = []
     if plan is None:
         state, judged = _plan(work, request)
@@ -268,6 +266,9 @@ def require_privileges_for(
     :raises PermissionDenied: the user lacks the right to move or stop one of the guests.
     """
     managed = {guest.vmid for guest in state.guests if guest.managed}
+    if policy.upgrading:
+        # HA ignores them meanwhile, so they need what other guests do. But the privilege for HA remains enough.
+        managed = {guest.vmid for guest in state.guests if guest.hastate and rights.may("/", "Sys.Console")}
     needed = [("drain", move.guest) for move in moves]
     needed += [(use, move.guest) for move in moves for use in uses_of_move(move)]
     needed += [("drain.stop_ha" if vmid in managed else "drain.stop", vmid) for vmid in stopping]

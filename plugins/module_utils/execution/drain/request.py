@@ -34,7 +34,6 @@ class DrainRequest:
     :ivar record: where to keep the record.
     :ivar accepts_failed_guests: whether a guest that fails after its move is only a warning.
     :ivar tried_qemu: what earlier drains of the same upgrade have shown about live moves to QEMU versions.
-    :ivar stops_later: whether guests that stay run on, because the caller shuts them down just before a restart.
     :ivar is_reported: whether a report is written, for which the drain has to see the end of each of its migrations.
     """
 
@@ -56,7 +55,6 @@ class DrainRequest:
     accepts_failed_guests: bool = False
     safeguards: Safeguards = field(default_factory=Safeguards)
     tried_qemu: TriedQemu = field(default_factory=TriedQemu)
-    stops_later: bool = False
     is_reported: bool = False
 
     def step_of(self, plan: Plan) -> Step:

@@ -27,13 +27,14 @@ from ...work.report import SILENT, Report, label_of
 from ..executor.arrivals import Arrivals
 from ..executor.ha_rules import enable_rules, rules_to_reenable, still_disabled_warnings
 from ..executor.journal import Journal
+from ..executor.maintenance import await_in_service
 from ..executor.view import ClusterView
 from ..guest.changes import describe_changes, read_isos, undo_changes
 from ..guest.paused import resume_left_paused
 from ..locate import find_node, read_resources
 from ..node.cordon import FRESH_S
 from ..power.noted import find_left_off, start_noted
-from ..power.recorded import guest_row, read_status, start_left_off, start_stopped
+from ..power.recorded import guest_row, read_status, start_in_order, start_left_off, start_stopped
 from .drain import DrainRun
 from .earlier_moves import await_earlier_moves
 from .prepare import planning_snapshots, resolve_guests
@@ -60,6 +61,22 @@ def restore(session: Session, request: DrainRequest, report: Report = SILENT, *,
         if work.record.settled and work.lease is None and not _would_see_earlier_drain(work):
             result["warnings"].append(_no_record_message(work, "were shut down"))
         return _require_all_started(work, result)
+
+
+def start_before_failback(session: Session, request: DrainRequest) -> bool:
+    """Start the guests that stayed on a node, while HA still brings others back. Return whether there are any.
+
+    They stay in the record, so the return that follows checks and reports them.
+    """
+    with DrainRecord(session, request) as work:
+        owed = {debt.vmid for debt in work.record.stopped}
+        guests = [
+            guest for guest in read_resources(session).guests if guest.vmid in owed and guest.node == work.subject
+        ]
+        if not guests or not await_in_service(session, work.subject):
+            return False
+        start_in_order(session, guests, work.require_lease(), work.proofs)
+        return True
 
 
 def _require_all_started(work: DrainRecord, result: dict[str, Any]) -> dict[str, Any]:

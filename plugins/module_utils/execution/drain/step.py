@@ -14,6 +14,7 @@ from ...common.ignoring import ignoring
 from ...common.propstring import natural_sort_key
 from ...common.quantity import format_count
 from ...planning.drain import plan_drain
+from ...planning.placement.capacity import NO_MEMORY
 from ...planning.placement.plan import Fate, Move
 from ...planning.placement.progress import FAILED, MAINTENANCE
 from ...planning.placement.relaxing import with_rules_as_preferences
@@ -108,7 +109,9 @@ class DrainStep:
             self._relax_rules()
             self.moves.poll()
             self._hand_over_to_maintenance_mode()
-            self._moved = self.moves.over and self.arrivals.settled() and not self._plan_remaining()
+            more_go_down = self.request.policy.upgrading or bool(self.state.nodes)
+            are_over = self.moves.over and not (more_go_down and self.moves.turns.visitors_boot)
+            self._moved = are_over and self.arrivals.settled() and not self._plan_remaining()
         if self._moved and self.state.failed_guests:
             # The node cannot be worked on, so no guest is shut down for that.
             self.over = True
@@ -116,8 +119,7 @@ class DrainStep:
             self._eject_for_maintenance_mode()
             if self.shutdowns is None:
                 shutdowns = Shutdowns(self.lease, self.state, self.view, timeout=self.request.stop_timeout)
-                due = self._guests_to_shut_down_early() if self.request.stops_later else None
-                self.shutdowns = StepRunner(shutdowns.carry_out(due), over=due == set())
+                self.shutdowns = StepRunner(shutdowns.carry_out(), over=self.request.policy.upgrading)
             if not self.shutdowns.over:
                 self.shutdowns.poll()
             is_done = not self.state.stopped or bool(self.state.not_stopped)
@@ -141,13 +143,6 @@ class DrainStep:
                 ejected = take_out(self.session, entry.guest, entry.move.discs)
                 report_ejected(self.moves.report, entry.guest, ejected, is_recorded=True)
                 self._ejected.add(entry.move.id)
-
-    def _guests_to_shut_down_early(self) -> set[int]:
-        """Return the guests that cannot run on until the reboot, because maintenance mode would try to move them."""
-        if all(entry.stage != MAINTENANCE for entry in self.state.entries.values()):
-            return set()
-        staying = (self.view.guest(stay.guest) for stay in self.state.stays if stay.fate is Fate.STOP)
-        return {guest.vmid for guest in staying if guest is not None and guest.managed}
 
     def _relax_rules(self) -> None:
         """Disable the HA rules that forbid moves which are still to come, also by maintenance mode."""
@@ -203,8 +198,9 @@ class DrainStep:
         if self.resumed and not state.judged:
             # What held a guest in the earlier run may have been repaired.
             known -= {stay.guest for stay in state.stays if stay.fate is Fate.HOLDS}
-        # What was shorter when the plan was shown stays so.
-        known |= {stay.guest for stay in state.stays if STAYING_IS_SHORTER in stay.findings}
+        # What was shorter when the plan was shown stays so. An upgrade has planned the free memory for its later nodes.
+        settled = {STAYING_IS_SHORTER, NO_MEMORY} if policy.upgrading else {STAYING_IS_SHORTER}
+        known |= {stay.guest for stay in state.stays if not settled.isdisjoint(stay.findings)}
         # A guest that was to stay because it was stopped may have been started since.
         running = {guest.vmid for guest in self.view.guests() if guest.running}
         known -= {stay.guest for stay in state.stays if stay.fate is Fate.STAYS} & running

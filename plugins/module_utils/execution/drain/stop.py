@@ -4,10 +4,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
 from ...model.cluster.resources import Guest
+from ...model.records.recovery import taken_from_ha
 from ...planning.placement.budgets import budgets_of
 from ...planning.placement.plan import Fate
 from ...work.engine import WaitNotice
@@ -36,15 +36,12 @@ class Shutdowns:
     def cluster(self) -> ClusterSteps:
         return ClusterSteps(self.view.session)
 
-    def carry_out(self, only: Collection[int] | None = None) -> Steps:
-        """Shut the guests down in their order.
-
-        :param only: the VMIDs to shut down now, together with the guests whose disks they serve; None for all.
-        """
-        groups = yield from self.admit(only)
+    def carry_out(self) -> Steps:
+        """Shut the guests down in their order."""
+        groups = yield from self.admit()
         self.state.not_stopped |= yield from shut_down_in_order(self.cluster, self.lease, groups, self._note)
 
-    def admit(self, only: Collection[int] | None = None) -> Steps:
+    def admit(self) -> Steps:
         """Return the groups of guests in their order, once they can shut down; none if they must keep running."""
         clock = self.view.session.clock
         notice = WaitNotice(clock, clock.monotonic())
@@ -54,16 +51,15 @@ class Shutdowns:
                 return []
             notice.waiting_for(f"a guest: {busy[min(busy)]}")
             yield POLL
-        return (yield from self.cluster.ask(self._plan, only))
+        return (yield from self.cluster.ask(self._plan))
 
-    def _plan(self, only: Collection[int] | None) -> list[list[Shutdown]]:
+    def _plan(self) -> list[list[Shutdown]]:
         # The list of guests shows late that a user has stopped one.
         guests = [guest for guest in self._guests_to_stop() if self._is_due(read_power(self.view.session, guest).guest)]
         if why := next(filter(None, self._budget_excess(guests)), ""):
             self.state.not_stopped |= {guest.vmid: why for guest in guests}
             return []
-        groups = plan_shutdowns(self.view.cached_state(), guests, self.timeout)
-        return groups if only is None else _with_clients(groups, only)
+        return plan_shutdowns(self.view.cached_state(), guests, self.timeout, taken_from_ha(self.lease.record))
 
     def _note(self, guest: Guest, state: str) -> None:
         self.state.note(state, row=guest_row(guest, state))
@@ -98,12 +94,3 @@ class Shutdowns:
         policy = self.view.policy
         budgets = budgets_of(self.view.guests(), policy.max_down, policy.failing) if guests else ()
         return [budget.excess(guest.vmid for guest in guests) for budget in budgets]
-
-
-def _with_clients(groups: Sequence[Sequence[Shutdown]], vmids: Collection[int]) -> list[list[Shutdown]]:
-    """Return the groups with only these guests, and those whose disks they serve."""
-    wanted = set(vmids)
-    for group in reversed(groups):
-        wanted |= {item.guest.vmid for item in group if not wanted.isdisjoint(item.servers)}
-    kept = ([item for item in group if item.guest.vmid in wanted] for group in groups)
-    return [group for group in kept if group]

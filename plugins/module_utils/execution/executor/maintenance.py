@@ -93,7 +93,7 @@ def run(
         _require_switchable(before, request.active)
         _switch(session, request, host, check)
     now, moves = before, HaMoves(session, report, request.accepts_deaths)
-    if request.wait and not check and (needed or before.switched_on):
+    if request.wait and not check and (needed or before.switched_on or before.arriving):
         try:
             now = _await_switch(session, request, until, moves)
         except TimedOut as error:
@@ -104,6 +104,13 @@ def run(
         failure = f"{failure} {_give_up(session, request, host, moves, own=needed or request.asked_before)}"
     result = _result(before, now, request, needed, session.clock.monotonic() - began)
     return _add_move_outcomes(session, request, result, moves, failure)
+
+
+def await_in_service(session: Session, node: str) -> bool:
+    """Wait until HA has noticed the end of maintenance mode, but not for its migrations. Return whether it has."""
+    until = session.clock.monotonic() + TAKING_BACK
+    what = f"{node} to leave maintenance mode"
+    return bool(wait(lambda: _read_maintenance(session, node).in_service, session.clock, until, POLL, what))
 
 
 def _give_up(session: Session, request: MaintenanceRequest, host: Host | None, moves: HaMoves, *, own: bool) -> str:

@@ -54,6 +54,7 @@ from ..power.booting import find_booting
 from ..power.owed import OwedStarts
 from .casualties import Casualties
 from .gate import MoveGate, OverBudget, shorten_refusal
+from .home_turns import HomeTurns
 from .move_queue import MoveQueue
 from .other_runs import OtherRuns
 from .replicas import ReplicaUpdates
@@ -111,6 +112,7 @@ class StepMoves:
     casualties: Casualties = field(init=False)
     trial: QemuTrial = field(init=False)
     gate: MoveGate = field(init=False)
+    turns: HomeTurns = field(init=False)
     ejecting: dict[int, MoveHandle] = field(default_factory=dict)
     _news: list[Row] = field(default_factory=list)
     _durations: list[float] = field(default_factory=list)
@@ -124,6 +126,7 @@ class StepMoves:
         self.casualties = Casualties(self.state, self.view, accepts_deaths=LIVE_MOVES_KILL in self.request.accept)
         self.trial = QemuTrial(self.state, self.view, self.tried_qemu)
         self.gate = MoveGate(self.state, self.view, self.request, exact=self.exact)
+        self.turns = HomeTurns(self.state, self.view)
         self.replicas = ReplicaUpdates(
             session=self.session,
             state=self.state,
@@ -252,6 +255,8 @@ class StepMoves:
 
     def _handle_end(self, entry: DrainMove, follower: MoveFollower, error: MobilityError | None) -> None:
         """Record a move that has ended as arrived, postponed or failed."""
+        if not (follower.moving.proof or follower.moving.agent):
+            self.turns.note_start(entry)
         if isinstance(error, TransientError):
             # No API host has answered for minutes. Once one does, the move or its outcome is found again.
             self._postpone(entry, "nobody answers")
@@ -304,6 +309,7 @@ class StepMoves:
 
     def _found_elsewhere(self, entry: DrainMove, guest: Guest | None, row: Mapping[str, Any]) -> None:
         """Handle a guest that has left its node, but not by a move that was seen to succeed."""
+        self.turns.note_start(entry)
         if guest is not None and guest.condition is Condition.STRANDED:
             return self._give_up(entry, stranded_finding(guest).with_remedy)
         # The last failure becomes a warning.
@@ -459,6 +465,11 @@ class StepMoves:
             if restarts and read.refreshed_guest(self.session, guest).status == "stopped":
                 return self._postpone(entry, f"{guest.label} has not been started on {guest.node}")
             return self._found_elsewhere(entry, guest, {"state": state, "node": guest.node, "target": guest.node})
+        if shows_no_move(guest) and (other := self.turns.awaited_by(entry)):
+            why = f"{other.move.label} is down, and guests of different nodes must not be down together"
+            if other.stage == FAILED:
+                return self._postpone(entry, why, other.move.boot + HA_START)
+            return self._postpone_without_limit(entry, why)
         targets = self._safe_targets(entry, guest, targets)
         if not targets:
             return None

@@ -41,7 +41,7 @@ def bring_back(cluster: ClusterSteps, guest: Guest, owed: OwedStarts, discs: Map
             warnings.append(f"{guest.label} may start without {describe_discs(discs)}: {error.message}")
     power: Power = yield from start_again(cluster, guest, owed.check)
     # HA starts its guests again by itself, unless the failed shutdown has made it give them up.
-    if power.unfinished_shutdown_at and power.guest.hastate in (None, "error"):
+    if power.unfinished_shutdown_at and power.guest.hastate in (None, "ignored", "error"):
         warnings += yield from cluster.ask(owed.keep, power.guest, power.unfinished_shutdown_at)
         warnings.append(may_go_off_warning(power.guest))
     else:

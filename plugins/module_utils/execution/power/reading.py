@@ -73,12 +73,13 @@ def read_power(session: Session, guest: Guest) -> Power:
     """Read a guest, wherever it is now. Two requests."""
     path, current = locate_with_status(session, guest.path)
     ha = current.get("ha") or {}
+    unmanaged = "ignored" if guest.hastate else None
     guest = replace(
         guest,
         node=path.split("/")[2],
         status=guest_status(current),
         lock=current.get("lock") or None,
-        hastate=ha.get("state", guest.hastate) if ha.get("managed") else None,
+        hastate=ha.get("state", guest.hastate) if ha.get("managed") else unmanaged,
     )
     history = guest_history(session, guest.vmid, guest.node)
     is_queued = guest.managed and guest.running and _is_stop_queued(session, history)

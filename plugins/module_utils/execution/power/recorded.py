@@ -72,7 +72,7 @@ def start_stopped(
     if not due:
         return []
     guests = [guest for guest in session.retry(lambda: read_resources(session)).guests if guest.vmid in due]
-    failed, boots = _start_in_order(session, guests, lease, proofs)
+    failed, boots = start_in_order(session, guests, lease, proofs)
     if len(guests) < len(due):
         # The others were deleted, unless this user may not see them.
         require_privileges(read_rights(session), ["drain"], "to find the guests that were shut down")
@@ -97,7 +97,7 @@ def wait_until_listed_as_running(session: Session, vmids: Collection[int]) -> No
     wait(are_listed, session.clock, session.clock.monotonic() + LIST_LAG_S, POLL, "the list of guests")
 
 
-def _start_in_order(session: Session, guests: Sequence[Guest], lease: Lease, proofs: Proofs) -> Started:
+def start_in_order(session: Session, guests: Sequence[Guest], lease: Lease, proofs: Proofs) -> Started:
     """Start guests as a node does when it boots, also after one has failed."""
     startups = {guest.vmid: _read_startup(session, guest) for guest in guests} if len(guests) > 1 else {}
     servers = {debt.vmid: debt.servers for debt in lease.record.stopped if debt.servers}

@@ -17,6 +17,7 @@ from ...model.guests.startup import HA_LIMIT_S, STOP_TIMEOUT_S
 from ...work.steps import ClusterSteps, Steps
 from ..rights import recent_rights, require_privileges
 from .reading import HA_STOP, POLL, Power, failure_of_task, read_power
+from .request import request_power
 
 _SLACK_S = 15
 _HA_QUEUE_S = 120
@@ -86,9 +87,9 @@ def _request(session: Session, guest: Guest, chosen_s: int) -> bool:
         if guest.managed and not may_set_limit(session, guest):
             _stop_through_ha(session, guest, chosen_s)
         elif guest.condition is Condition.STRANDED:
-            session.post(f"{guest.path}/status/stop")
+            request_power(session, guest, f"{guest.path}/status/stop")
         else:
-            session.post(f"{guest.path}/status/shutdown", {"timeout": chosen_s or STOP_TIMEOUT_S})
+            request_power(session, guest, f"{guest.path}/status/shutdown", timeout=chosen_s or STOP_TIMEOUT_S)
     except MaybeSent:
         return False
     except TransientError:

@@ -18,8 +18,8 @@ from ...model.guests.start_command import MOVE_LOCKS
 from ...work.steps import ClusterSteps, Steps
 from ..guest.boot import Boot
 from ..guest.find import locate_with_status
-from ..rights import recent_rights
 from .reading import POLL, Power, failure_of_task, read_power
+from .request import may_configure_ha, request_power
 
 LOST_ANSWER_S = 10.0
 """Seconds to wait for a guest to run after the answer to its start was lost."""
@@ -131,25 +131,21 @@ def _why_locked(power: Power) -> str:
 
 def request_start(session: Session, guest: Guest) -> str | None:
     """Ask for the start of a guest, and return the task if there is one. Either privilege is enough for HA."""
-    if guest.managed and _may_configure_ha(session):
+    if guest.managed and may_configure_ha(session):
         session.put(f"/cluster/ha/resources/{guest.sid}", {"state": "started"})
         return None
     if guest.managed and guest.running:
         return None
-    return str(session.post(f"{guest.path}/status/start"))
+    return request_power(session, guest, f"{guest.path}/status/start")
 
 
 def leave_ha_error(cluster: ClusterSteps, guest: Guest) -> Steps:
     """Take a guest out of HA's state ``error``, if this account may. Until then HA refuses each request for it."""
     session = cluster.session
-    if (yield from cluster.ask(_may_configure_ha, session)):
+    if (yield from cluster.ask(may_configure_ha, session)):
         with ignoring(MaybeSent):
             yield from cluster.ask(session.put, f"/cluster/ha/resources/{guest.sid}", {"state": "disabled"})
         yield from await_power(cluster, guest, lambda now: now.guest.hastate != "error", QUEUED_S)
-
-
-def _may_configure_ha(session: Session) -> bool:
-    return recent_rights(session).may("/", "Sys.Console")
 
 
 def await_power(cluster: ClusterSteps, guest: Guest, holds: Callable[[Power], bool], seconds: float) -> Steps:

@@ -4,14 +4,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Container, Sequence
 from dataclasses import dataclass, replace
 
 from ...api.errors import Lost, MaybeSent, MobilityError, TaskFailed
 from ...api.session import Session
 from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import GuestConfig
-from ...model.guests.startup import Startup, chosen_limit_s, parse_startup, start_groups
+from ...model.guests.startup import HA_ORDER, Startup, chosen_limit_s, parse_startup, start_groups
 from ...model.records.record import merge_recorded_guests
 from ...model.state import ClusterState
 from ...model.verdicts.storage_servers import storages_served_by_guest, storages_with_disks
@@ -40,13 +40,20 @@ class Shutdown:
     servers: tuple[int, ...]
 
 
-def plan_shutdowns(state: ClusterState, guests: Sequence[Guest], stop_timeout: float) -> list[list[Shutdown]]:
-    """Return the groups of guests that shut down together, the first group first."""
+def plan_shutdowns(
+    state: ClusterState, guests: Sequence[Guest], stop_timeout: float, from_ha: Container[str] = ()
+) -> list[list[Shutdown]]:
+    """Return the groups of guests that shut down together, the first group first.
+
+    :param from_ha: the IDs of the HA resources that are only ignored for this work.
+    """
     served = {guest.vmid: storages_served_by_guest(state, guest) for guest in guests} if len(guests) > 1 else {}
     planned = {}
     for guest in guests:
         config, storages = state.config(guest.vmid), storages_with_disks(state, guest)
         startup = parse_startup(config.startup if config is not None else None)
+        if guest.managed or guest.sid in from_ha:
+            startup = replace(startup, order=HA_ORDER)
         servers = tuple(vmid for vmid, names in served.items() if not storages.isdisjoint(names))
         planned[guest.vmid] = Shutdown(
             guest, config, startup, chosen_s=chosen_limit_s(startup, stop_timeout), servers=servers

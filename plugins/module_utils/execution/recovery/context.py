@@ -17,8 +17,8 @@ from ...common.quantity import format_short_list
 from ...inputs.guests import select_guests
 from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import config_path
-from ...model.records.record import HELD, RecordedGuest, RecordFlag, WorkRecord
-from ...model.records.recovery import AWAITED, FROM_HA, KIND, RecoveryPhase, held_jobs, is_retiring
+from ...model.records.record import FROM_HA, HELD, RecordedGuest, RecordFlag, WorkRecord
+from ...model.records.recovery import AWAITED, KIND, RecoveryPhase, held_jobs, is_retiring
 from ...model.state import ClusterState
 from ...planning.recovery.plan import Casualty, parse_casualty
 from ...work.record import Lease, Records

@@ -38,7 +38,7 @@ def refuse_late_failures(task: UpgradeTask, plan: Plan, state: ClusterState, nee
     stopping = [stay.guest for stay in plan.stays if stay.fate is Fate.STOP]
     if plan.pinned == Pinned.AUTO.value or any(STAY in stay.findings for stay in plan.stays):
         # A disc must not come out for the first node, if the token cannot finish the work on the second.
-        require_privileges_for(read_rights(task.session), plan.moves, stopping, state, Policy())
+        require_privileges_for(read_rights(task.session), plan.moves, stopping, state, Policy(upgrading=True))
     require_right_to_relax(task.session, plan.moves)
     for step in plan.steps:
         if step.kind is StepKind.UPGRADE and not step.skipped:

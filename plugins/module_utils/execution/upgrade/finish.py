@@ -18,7 +18,7 @@ from ...work.record import Lease
 from ..executor.ha_rules import still_disabled_warnings
 from ..guest.changes import describe_changes, read_isos, undo_changes
 from ..power.recorded import start_left_off
-from . import batches, canary, drain_hooks, guests, homes, lock_pool, moves, service, staying, versions
+from . import batches, canary, drain_hooks, guests, ha_stayers, homes, lock_pool, moves, service, staying, versions
 from .baseline import require_healthy_as_before
 from .effect import describe_old_code
 from .journal import read_journal, writable, write_journal
@@ -72,7 +72,10 @@ def save_versions(task: UpgradeTask, operator: Operator) -> dict[str, Any]:
 
 
 def explain_stop(run: UpgradeRun, error: MobilityError) -> None:
-    """Add to the error what is still held and how to continue, and keep that for the report."""
+    """Give back to HA what is safe. Add to the error and to the report what is still held, and how to continue."""
+    for name in run.progress.open:
+        with ignoring(MobilityError):
+            ha_stayers.give_back(run, name)
     error.is_refusal = False
     parts = [error.message]
     with ignoring(MobilityError):
@@ -165,6 +168,11 @@ def abandon(task: UpgradeTask) -> dict[str, Any]:
         # The guests that ran before and do not run now are listed below.
         start_left_off(run.session, run.lease, task.report)
     left = [text for name in run.progress.open for text in _release_or_advise(run, name)]
+    if any(node.ha_states for node in run.progress.nodes.values()):
+        run.save()
+        run.lease.release()
+        why = "The upgrade keeps its record, because it cannot give all guests back to HA yet."
+        raise TaskFailed("\n".join([why, *left, "Then run this again."]), changed=True, left=left)
     run.session.clock.sleep(guests.LAG_S)
     left += [
         f"{guest.label} ran before and is {guest.status} on {guest.node}." for guest in guests.unexpectedly_down(run)
@@ -220,6 +228,8 @@ def _release_or_advise(run: UpgradeRun, name: str) -> list[str]:
     else:
         run.task.report.say(f"{name} is in service again.")
         return []
+    with ignoring(MobilityError):
+        ha_stayers.give_back(run, name)
     # Neither of these undo steps brings a guest to the node.
     if probe_node(run.task, name).booted_at:
         for undo in (service.restore_onboot, service.clear_noout):

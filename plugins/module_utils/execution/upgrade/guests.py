@@ -9,9 +9,16 @@ from collections.abc import Collection
 from ...api.errors import TaskFailed
 from ...common.quantity import format_short_list, singular_or_plural
 from ...model.cluster.resources import Guest
+from ...model.moves.move import Mode
 from ...model.verdicts.final_state import GuestStart
+from ...planning.placement.downtime import power_times
+from ...work.boot_times import read_boot_times
 from ...work.engine import wait
 from ..guest.closing import take_closing_look
+from ..power.booted import agent_answers, read_uptime
+from ..power.reading import POLL
+from ..selector import Selector
+from ..snapshot.collect import SnapshotParts, collect_snapshot
 from .request import GUESTS_CHECK
 from .run import UpgradeRun
 
@@ -65,3 +72,30 @@ def require_running(run: UpgradeRun) -> None:
             f"{format_short_list(down, 20)} ran before and {singular_or_plural(down, 'does', 'do')} not run now. Start"
             f" {singular_or_plural(down, 'it', 'them')}, or accept that with accept_checks={GUESTS_CHECK}."
         )
+
+
+def wait_for_unseen_boots(run: UpgradeRun, names: Collection[str]) -> None:
+    """Give the guests that the round has restarted their boot time, unless a proof or their agent shows its end.
+
+    The next step may take guests of another node down.
+    """
+    session, progress = run.session, run.progress
+    # Containers also restart when HA brings them back.
+    vmids = {guest.vmid for guest in run.task.resources().guests if guest.type == "lxc" and guest.node in names}
+    for name in names:
+        row = run.journal["nodes"][name]
+        vmids |= progress.nodes[name].staying | {stopped["vmid"] for stopped in row["stopped"]}
+        vmids |= {move["vmid"] for move in row["moves"] if move.get("mode") == Mode.RESTART.value}
+    vmids -= set(progress.proven)
+    if not vmids:
+        return
+    state = collect_snapshot(session, SnapshotParts(frozenset({"guests", "guest_configs"}), Selector(frozenset(vmids))))
+    guests = [guest for guest in state.guests if guest.vmid in vmids and guest.running]
+    seen_s = read_boot_times(session, guests)
+    until = 0.0
+    for guest in guests:
+        left_s = max(seen_s.get(guest.vmid, 0), power_times(state, guest).boot_wait_s) - read_uptime(session, guest)
+        config = state.config(guest.vmid)
+        if left_s > 0 and not (config is not None and config.agent and agent_answers(session, guest)):
+            until = max(until, session.clock.monotonic() + left_s)
+    wait(lambda: session.clock.monotonic() >= until, session.clock, None, POLL, "guests to boot")

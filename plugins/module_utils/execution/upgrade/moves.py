@@ -24,7 +24,7 @@ from ...planning.upgrade.batches import Batch, as_one_step
 from ...planning.upgrade.planner import plan_homing, plan_renewal, plan_repair, plan_required_returns, plan_separation
 from ...planning.upgrade.policy import Homing, NodeNeeds, UpgradePolicy
 from ...planning.upgrade.progress import NodeStep, Reboot
-from ...work.report import Report, Row, label_of
+from ...work.report import Report, Row
 from ..drain import drain
 from ..drain.request import from_options
 from ..executor.ha_rules import enable_rules, rules_to_reenable
@@ -354,16 +354,23 @@ def _drain(
         for name, node in progress.nodes.items()
         if node.absence_s and node.step is not NodeStep.DONE
     }
+    policy = replace(
+        request.policy,
+        to=to,
+        absences=absences,
+        returning=progress.choices.homing is not Homing.NEVER,
+        upgrading=True,
+        plain_reboot=staying.may_run_on(run, names) and "restart" not in run.request.hooks,
+    )
     request = replace(
         request,
         node=names[0] if len(names) == 1 else "",
         nodes=tuple(names),
-        policy=replace(request.policy, to=to, absences=absences, returning=progress.choices.homing is not Homing.NEVER),
+        policy=policy,
         move=replace(request.move, proofs=proofs_of(run.task)),
         plan=plan,
         accepts_failed_guests=GUESTS_CHECK in run.request.accept_checks,
         tried_qemu=TriedQemu(_tried_versions(run), old_processes=renews),
-        stops_later=staying.may_run_on(run, names),
         journal=run.task.journal_path.with_name("upgrade-moves.jsonl"),
     )
     try:
@@ -379,8 +386,6 @@ def _drain(
         if running:
             running &= {guest.vmid for guest in run.task.resources().guests if guest.node == name}
         progress.nodes[name].staying = frozenset(running)
-    for guest in result["stopped"]:
-        run.say(label_of(guest), "is shut down until its node is back", "yellow")
     return result
 
 

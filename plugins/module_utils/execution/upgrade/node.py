@@ -18,7 +18,7 @@ from ..packages.checklist import checklist_before_restart, is_step_to_nine
 from ..packages.run import PackageRequest
 from ..packages.run import run as run_packages
 from ..power.booting import wait_for_boots
-from . import staying
+from . import ha_stayers, staying
 from .baseline import require_healthy_as_before
 from .effect import note_outstanding
 from .meanwhile import guests_running_if_long
@@ -32,6 +32,8 @@ HOOK_LEASE_S = 1800
 PACKAGES_LEASE_S = 900
 """Seconds for which the lease is taken before a package command, such as a download, which cannot renew it."""
 SSH_POLL_S = 5.0
+_FENCED_S = 120
+"""Seconds after which HA recovers the guests of a node that is gone."""
 _HOOK_STEPS = {
     "before": NodeStep.PREPARE,
     "install": NodeStep.INSTALL,
@@ -143,9 +145,12 @@ def _restart_is_due(run: UpgradeRun, name: str) -> bool:
     if _has_restarted(run, name):
         return False
     _wait_until_free(run, name)
-    if wait_for_boots(run.session, staying.guests_of(run, name)):
+    if wait_for_boots(run.session, run.stayers(name)):
         _wait_until_free(run, name)
     require_modules(run, name)
+    # Users may have shut a guest down meanwhile, or given it back to HA.
+    ha_stayers.give_back(run, name, is_over=False)
+    ha_stayers.take(run, name)
     require_no_guests(run.session, name, but=node.staying)
     if node.staying and "restart" in run.request.hooks:
         staying.shut_down(run, name)
@@ -179,15 +184,16 @@ def wait_until_back(run: UpgradeRun, name: str) -> None:
     node = progress.nodes[name]
     if node.step not in (NodeStep.RESTART, NodeStep.VERIFY):
         return
-    back = require_healthy_as_before(
-        run,
-        name,
-        ["quorum"],
-        booted_after=node.restarted_at or None,
-        version=progress.choices.goal or ("9.0" if progress.is_major(name) else None),
-        without=progress.open,
-        timeout=timeout,
-    )
+    with ha_stayers.giving_back(run, [name], is_over=False, after_s=max(node.absence_s, _FENCED_S)):
+        back = require_healthy_as_before(
+            run,
+            name,
+            ["quorum"],
+            booted_after=node.restarted_at or None,
+            version=progress.choices.goal or ("9.0" if progress.is_major(name) else None),
+            without=progress.open,
+            timeout=timeout,
+        )
     why = ""
 
     def answers() -> bool:

@@ -10,7 +10,7 @@ from ...api.errors import Invalid, MobilityError
 from ...common.quantity import join_with_and, singular_or_plural
 from ...planning.upgrade.progress import NodeProgress, NodeStep, UpgradeChoices, UpgradeProgress
 from ...work.owner import NotOwner
-from . import service
+from . import ha_stayers, service
 from .run import UpgradeRun, UpgradeTask
 
 
@@ -67,14 +67,14 @@ def clean_up_after(run: UpgradeRun, removed: dict[str, NodeProgress]) -> None:
 
 
 def _undo(run: UpgradeRun, name: str, node: NodeProgress) -> list[str]:
-    """Restore onboot and clear noout for a removed node; return what is left to the administrator."""
+    """Restore HA states and onboot, and clear noout for a removed node; return what is left to the administrator."""
     # The HA manager forgets a node that is no member.
     node.maintenance = False
     seen = run.task.resources()
     node.onboot = frozenset(vmid for vmid in node.onboot if (guest := seen.guest(vmid)) and seen.node(guest.node))
     run.progress.nodes[name] = node
     sentences = []
-    for undo in (service.restore_onboot, service.clear_noout):
+    for undo in (ha_stayers.give_back, service.restore_onboot, service.clear_noout):
         try:
             undo(run, name)
         except NotOwner:

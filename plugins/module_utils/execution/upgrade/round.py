@@ -21,7 +21,7 @@ from ..node.ready import CHECKS
 from ..node.restart import require_no_guests
 from ..packages.job import FAILED_ON
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
-from . import batches, drain_hooks, guests, moves, service, staying, versions
+from . import batches, drain_hooks, guests, ha_stayers, moves, service, staying, versions
 from .baseline import remember_faults, require_healthy_as_before
 from .meanwhile import guests_running_if_long
 from .readiness import (
@@ -84,10 +84,9 @@ def drain_round(run: UpgradeRun) -> None:
             if emptied:
                 # Guests first, maintenance mode second: what the HA manager moves on its own comes back.
                 moves.drain_nodes(run, emptied, plan)
-                service.take_out_of_service(
-                    run, [name for name in emptied if not staying.delays_maintenance(run, name)]
-                )
+                service.take_out_of_service(run, emptied)
                 moves.note_moves_by_ha(run, emptied)
+                staying.shut_down_for_installation(run, emptied)
             run.advance(names, NodeStep.PREPARE, "drain")
 
 
@@ -210,9 +209,9 @@ def allow_restarts(run: UpgradeRun) -> None:
             progress.nodes[name].empties = True
             run.session.retry(partial(require_no_guests, run.session, name, but=progress.nodes[name].staying))
             # The operator may have ended maintenance mode after an earlier run failed.
-            is_in_service = not foreseen or service.set_maintenance(run, name, True, check=True)
-            if is_in_service and not staying.delays_maintenance(run, name):
+            if not foreseen or service.set_maintenance(run, name, True, check=True):
                 service.take_out_of_service(run, [name])
+            ha_stayers.give_back(run, name, is_over=False)
             service.handle_onboot(run, name)
     if names := progress.nodes_at(NodeStep.RESTART):
         with run.failing(*names):
@@ -263,9 +262,6 @@ def end(run: UpgradeRun) -> None:
     if names := progress.nodes_at(NodeStep.SETTLE):
         with run.failing(*names):
             _verify_and_mark_done(run, names)
-    killed = run.journal.pop("killed", [])
-    if killed and not progress.failed:
-        raise TaskFailed(" ".join(killed), killed=True)
     if progress.failed:
         rows = run.journal["nodes"]
         causes = group_by_key(
@@ -308,10 +304,10 @@ def _verify_and_mark_done(run: UpgradeRun, names: list[str]) -> None:
         require_serving(run)
         # Replication to a node that has failed cannot catch up. It is checked when that node is finished.
         require_healthy_as_before(run, names[-1], CHECKS, timeout=run.request.settle_timeout)
+        guests.wait_for_unseen_boots(run, names)
         progress.running, progress.affected, progress.round_began = (), (), 0
     for name in names:
-        # The record has little room.
-        progress.nodes[name].health, progress.nodes[name].staying = None, frozenset()
+        progress.nodes[name].forget_round()
     run.advance(names, NodeStep.DONE, "checks")
     for name in names:
         seconds = sum(run.journal["nodes"][name]["times"].values())
@@ -331,5 +327,5 @@ def release_unfinished_node(run: UpgradeRun, name: str) -> None:
         # The HA manager may not have read the request to turn it on yet.
         run.session.clock.sleep(guests.LAG_S)
     service.return_to_service(run, [name])
-    node.health, node.staying = None, frozenset()
+    node.forget_round()
     run.advance([name], NodeStep.DONE if node.modified else NodeStep.WAITING)

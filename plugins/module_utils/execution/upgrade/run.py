@@ -18,9 +18,17 @@ from ...common.codec import Malformed
 from ...common.grouped import group_by_key
 from ...common.ignoring import ignoring
 from ...common.quantity import format_count, format_short_list
-from ...model.cluster.resources import Resources
+from ...model.cluster.resources import Guest, Resources
 from ...model.guests.identity import Identity, Sameness
-from ...model.records.record import RULE_DISABLED, RecordFlag, RecordOwner, WorkRecord, printable_line
+from ...model.records.record import (
+    BOOT_OPTIONS,
+    FROM_HA,
+    RULE_DISABLED,
+    RecordFlag,
+    RecordOwner,
+    WorkRecord,
+    printable_line,
+)
 from ...planning.placement.plan import Plan
 from ...planning.upgrade.policy import UpgradePolicy
 from ...planning.upgrade.progress import NodeStep, UpgradeChoices, UpgradeProgress, from_record, to_record
@@ -139,6 +147,9 @@ class UpgradeRun:
             RecordFlag("noout", "" if "cluster" in node.noout else name) for name, node in nodes.items() if node.noout
         ]
         flags += [RecordFlag("onboot", str(vmid)) for node in nodes.values() for vmid in sorted(node.onboot)]
+        for node in nodes.values():
+            flags += [RecordFlag(FROM_HA, f"{sid} {state}") for sid, state in node.ha_states.items()]
+            flags += [RecordFlag(BOOT_OPTIONS, sid) for sid, options in node.boot_options.items() if options]
         flags += [flag for flag in self.lease.record.flags if flag.kind == RULE_DISABLED]
         self.lease.save(
             step=printable_line(describe(self.progress)),
@@ -148,6 +159,13 @@ class UpgradeRun:
             **changes,
         )
         write_journal(self.task.journal_path, self.journal)
+
+    def stayers(self, *names: str) -> list[Guest]:
+        """Return the guests that stay on these nodes, and are still there."""
+        nodes = {vmid: name for name in names for vmid in self.progress.nodes[name].staying}
+        if not nodes:
+            return []
+        return [guest for guest in self.task.resources().guests if nodes.get(guest.vmid) == guest.node]
 
     def review_debts(self) -> None:
         """Check the record's guests against the cluster, and warn of those that were deleted or replaced.

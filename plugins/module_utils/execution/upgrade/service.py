@@ -6,31 +6,26 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
-from functools import partial
 from typing import Any
 
-from ...api.errors import Locked, MobilityError, PermissionDenied, TaskFailed
-from ...api.task_list import guest_history
+from ...api.errors import Locked, MobilityError, TaskFailed
 from ...checks.condition import LIVE_MOVES_KILL
-from ...common.ignoring import ignoring
 from ...common.quantity import format_short_list, join_with_and, singular_or_plural
-from ...model.cluster.condition import Condition
 from ...model.cluster.resources import Guest
-from ...model.guests.start_command import start_command
-from ...model.records.record import RecordedGuest
+from ...model.guests.start_command import HA_ROUND_S, start_command
 from ...planning.upgrade.onboot import started_by_boot
 from ..executor import maintenance
 from ..guest.changes import undo_changes
 from ..node import noout
 from ..power.booted import read_uptime
 from ..power.recorded import guest_row, start_stopped
-from ..power.shutdown import killed_error, was_killed
 from ..selector import Selector
 from ..snapshot.collect import SnapshotParts, collect_snapshot
-from .readiness import wait_for_tasks
+from . import ha_stayers
 from .request import GUESTS_CHECK
 from .run import UpgradeRun
 from .serving import proofs_after
+from .settings import command_to_set, set_guest_options
 
 
 def set_maintenance(run: UpgradeRun, name: str, active: bool, *, wait: bool = True, check: bool = False) -> bool:
@@ -72,18 +67,12 @@ def take_out_of_service(run: UpgradeRun, names: Sequence[str]) -> None:
     """
     nodes = {name: run.progress.nodes[name] for name in names}
     for name, node in nodes.items():
+        ha_stayers.take(run, name)
         node.maintenance |= set_maintenance(run, name, True, check=True)
-    set_noout(run, names)
-    _set_maintenance_together(run, names, True)
-
-
-def set_noout(run: UpgradeRun, names: Sequence[str]) -> None:
-    """Record and set Ceph's noout for the nodes."""
-    nodes = {name: run.progress.nodes[name] for name in names}
-    for name, node in nodes.items():
         node.noout = tuple(dict.fromkeys((*node.noout, *_missing_noout(run, name))))
     run.save()
     noout.set_noout(run.session, [flag for node in nodes.values() for flag in node.noout], run.host)
+    _set_maintenance_together(run, names, True)
 
 
 def _missing_noout(run: UpgradeRun, name: str) -> list[str]:
@@ -99,9 +88,14 @@ def _missing_noout(run: UpgradeRun, name: str) -> list[str]:
 
 def return_to_service(run: UpgradeRun, names: Sequence[str]) -> None:
     """Undo all that keeps the nodes out of service, and start the guests that were shut down."""
-    end_maintenance(run, names)
     failure = start_guests(run, names)
+    failed = {debt.vmid for debt in run.lease.record.stopped} - _held_by_maintenance(run)
+    with ha_stayers.giving_back(run, names, is_over=True):
+        _end_maintenance(run, names)
+    failure = start_guests(run, names, but=failed) or failure
     for name in names:
+        if not failure:
+            ha_stayers.give_all_back(run, name)
         restore_onboot(run, name)
         clear_noout(run, name)
     # HA has brought its guests back, and others may not have left.
@@ -112,7 +106,15 @@ def return_to_service(run: UpgradeRun, names: Sequence[str]) -> None:
         raise TaskFailed(f"{failure.rstrip('.')}. Fix that, or accept it with accept_checks={GUESTS_CHECK}.")
 
 
-def end_maintenance(run: UpgradeRun, names: Sequence[str]) -> None:
+def _held_by_maintenance(run: UpgradeRun) -> set[int]:
+    """Return the guests that HA would start on another node. Releases up to 1.5.0 have shut them down through HA."""
+    if not run.lease.record.stopped:
+        return set()
+    nodes = {name for name, node in run.progress.nodes.items() if node.maintenance}
+    return {guest.vmid for guest in run.task.resources().guests if guest.managed and guest.node in nodes}
+
+
+def _end_maintenance(run: UpgradeRun, names: Sequence[str]) -> None:
     """Turn off HA maintenance mode where the upgrade has turned it on."""
     _set_maintenance_together(run, [name for name in names if run.progress.nodes[name].maintenance], False)
     for name in names:
@@ -124,6 +126,7 @@ def start_guests(run: UpgradeRun, names: Sequence[str], but: Collection[int] = (
     """Start the guests that were shut down. Return why some do not run, unless the user accepts that."""
     if run.lease.record.stopped:
         run.review_debts()
+    but = _held_by_maintenance(run).union(but)
     due = {item.vmid: item for item in run.lease.record.stopped if item.node in names and item.vmid not in but}
     failure = ""
     failed: Sequence[int] = ()
@@ -144,7 +147,6 @@ def start_guests(run: UpgradeRun, names: Sequence[str], but: Collection[int] = (
             text = f"{guest.label} did not start again and stays off (accept_checks={GUESTS_CHECK})."
             run.note(name, stopped=[guest_row(guest, "stopped")], notes=[text])
             run.say(name, text, "yellow")
-    _note_kills(run, guests, due)
     if failed and accepted:
         run.save(stopped=tuple(item for item in run.lease.record.stopped if item.vmid not in failed))
     return "" if accepted else failure
@@ -158,20 +160,6 @@ def _note_start(run: UpgradeRun, name: str, guest: Guest, outage_s: int, boot_s:
     run.note(name, stopped=[guest_row(guest, "started again") | {"outage_s": outage_s, "boot_s": boot_s}])
     if guest.node != name:
         run.warn(name, f"{guest.label} was shut down on {name}, but now runs on {guest.node}. Check that it works.")
-
-
-def _note_kills(run: UpgradeRun, guests: Sequence[Guest], debts: Mapping[int, RecordedGuest]) -> None:
-    """Note the VMs that HA has killed before the reboot of their node. The run stops at the end of the round."""
-    for guest in guests:
-        debt = debts[guest.vmid]
-        if not guest.managed or guest.vmid not in run.progress.nodes[debt.node].staying:
-            continue
-        history = run.session.retry(partial(guest_history, run.session, guest.vmid, debt.node))
-        if was_killed(run.session, history.since(debt.since)):
-            why = f"{guest.label}: {killed_error().message}"
-            run.warn(debt.node, why)
-            run.journal["killed"] = [*run.journal.get("killed", ()), why]
-            run.save()
 
 
 def _set_maintenance_together(run: UpgradeRun, names: Sequence[str], active: bool) -> None:
@@ -217,39 +205,34 @@ def _turn_onboot_off(run: UpgradeRun, name: str, guests: list[Guest]) -> None:
     run.save()
     for number, guest in enumerate(guests):
         try:
-            _set_onboot(run, guest, False)
+            set_guest_options(run, guest, {"onboot": "0"})
         except Locked:
             node.onboot -= {untouched.vmid for untouched in guests[number:]}
             raise
 
 
 def restore_onboot(run: UpgradeRun, name: str) -> None:
-    """Turn onboot on again for the node's guests, except those that may be new guests with the same ID."""
+    """Restore how the node's guests start at boot, except those that may be new guests with the same ID.
+
+    A guest that HA still ignores keeps its start at boot.
+    """
     node = run.progress.nodes[name]
-    if node.onboot:
-        seen = run.task.resources()
-        replaced = run.replaced_vmids(node.onboot)
-        for guest in filter(None, map(seen.guest, sorted(node.onboot))):
-            if guest.vmid not in replaced:
-                _set_onboot(run, guest, True)
-            else:
-                run.warn(name, f"{guest.label} may be a new guest, so its start at boot was not turned on again.")
-        node.onboot = frozenset()
-
-
-def _set_onboot(run: UpgradeRun, guest: Guest, value: bool) -> None:
-    if guest.lock == "backup":
-        wait_for_tasks(run.task, [guest.node])
-    run.require_lease()
-    # The lock of a hibernated VM protects its hardware and disks, and only root may skip it.
-    hibernated = guest.condition is Condition.HIBERNATED
-    if not hibernated:
-        with ignoring(PermissionDenied):
-            run.session.retry(lambda: run.session.put(f"{guest.path}/config", {"onboot": value}))
-            return
-    run.host.prove(run.session, None)
-    skip_lock = ("--skiplock", "1") if hibernated else ()
-    run.host.read("pvesh", "set", f"{guest.path}/config", "--onboot", str(int(value)), *skip_lock)
+    if not (node.onboot or node.boot_options):
+        return
+    kept = {sid: options for sid, options in node.boot_options.items() if sid in node.ha_states}
+    due = {}
+    for guest in run.task.resources().guests:
+        if guest.vmid in node.onboot:
+            due[guest] = {"onboot": "1"}
+        if guest.sid in node.boot_options and guest.sid not in kept:
+            due[guest] = due.get(guest, {}) | node.boot_options[guest.sid]
+    replaced = run.replaced_vmids([guest.vmid for guest in due])
+    for guest, options in due.items():
+        if guest.vmid not in replaced:
+            set_guest_options(run, guest, options)
+        else:
+            run.warn(name, f"{guest.label} may be a new guest, so its start at boot was not restored.")
+    node.onboot, node.boot_options = frozenset(), kept
 
 
 def pending_undo_commands(run: UpgradeRun, name: str) -> dict[str, str]:
@@ -268,7 +251,13 @@ def pending_undo_commands(run: UpgradeRun, name: str) -> dict[str, str]:
     if guests := list(filter(None, map(seen.guest, sorted(node.onboot)))):
         labels = format_short_list([guest.label for guest in guests])
         text = f"onboot is turned off for {labels}"
-        held[text] = "; ".join(map(_onboot_command, guests))
+        held[text] = "; ".join(command_to_set(guest, {"onboot": "1"}) for guest in guests)
+    for guest in seen.guests:
+        if state := node.ha_states.get(guest.sid):
+            # HA has to see the end of maintenance mode first.
+            held[f"HA ignores {guest.label}"] = f"sleep {HA_ROUND_S}; ha-manager set {guest.sid} --state {state}"
+        if options := node.boot_options.get(guest.sid):
+            held[f"the start at boot of {guest.label} is changed"] = command_to_set(guest, options)
     return held
 
 
@@ -280,14 +269,3 @@ def _noout_undo_commands(flags: Sequence[str]) -> dict[str, str]:
     if noout.CLUSTER in flags:
         held["noout is set for all of Ceph"] = "ceph osd unset noout"
     return held
-
-
-def _onboot_command(guest: Guest) -> str:
-    """Return the command that turns ``onboot`` on again for a guest."""
-    skip_lock = " --skiplock 1" if guest.condition is Condition.HIBERNATED else ""
-    return f"{_cli_tool(guest)} set {guest.vmid} --onboot 1{skip_lock}"
-
-
-def _cli_tool(guest: Guest) -> str:
-    """Return ``qm`` for a VM, and ``pct`` for a container."""
-    return "qm" if guest.type == "qemu" else "pct"

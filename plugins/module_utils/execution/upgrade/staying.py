@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Guests that stay, by ``pinned=auto`` or ``stay``: they run during the installation, and are off for the reboot."""
+"""Guests that go down with their node. With ``pinned=auto`` or ``stay``, they run on until its reboot."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from functools import partial
 from ...api.errors import ApiError, TaskFailed, TimedOut
 from ...api.task_list import STOPS
 from ...common.ignoring import ignoring
-from ...common.quantity import format_duration, format_short_clauses
+from ...common.quantity import format_duration, format_short_clauses, format_short_list
 from ...model.cluster.resources import Guest
 from ...planning.placement.plan import Fate, Stay
 from ...planning.placement.policy import stops_late
@@ -44,30 +44,27 @@ def may_run_on(run: UpgradeRun, names: Sequence[str]) -> bool:
     return stops_late(progress.choices.pinned, progress.choices.stay) and not any(map(progress.is_major, names))
 
 
-def guests_of(run: UpgradeRun, name: str) -> list[Guest]:
-    """Return the guests that stay on the node, and are still there."""
-    vmids = run.progress.nodes[name].staying
-    if not vmids:
-        return []
-    return [guest for guest in run.task.resources().guests if guest.vmid in vmids and guest.node == name]
-
-
-def delays_maintenance(run: UpgradeRun, name: str) -> bool:
-    """Return whether maintenance mode has to stay off while guests stay. It would try to move a guest that stays."""
-    return any(guest.managed and guest.running for guest in guests_of(run, name))
-
-
-def shut_down(run: UpgradeRun, name: str) -> None:
-    """Shut the node's guests down for the user's own restart, and turn maintenance mode on if that has waited for them.
+def shut_down(run: UpgradeRun, *names: str) -> None:
+    """Shut the guests of the nodes down from here: before the installation, or for the user's own restart.
 
     :raises TaskFailed: a guest still runs.
     """
-    shutdowns = _shutdowns(run, name)
-    shutdowns.cluster.run(shutdowns.carry_out(), f"the guests of {name} to shut down")
-    _require_none_failed(run, name, shutdowns.state)
-    _announce(run, name, guests_of(run, name))
-    if service.set_maintenance(run, name, True, check=True):
-        service.take_out_of_service(run, [name])
+    if not run.stayers(*names):
+        return
+    shutdowns = _shutdowns(run, *names)
+    shutdowns.cluster.run(shutdowns.carry_out(), f"the guests of {format_short_list(names)} to shut down")
+    _require_none_failed(shutdowns.state)
+    for name in names:
+        _announce(run, name, run.stayers(name))
+
+
+def shut_down_for_installation(run: UpgradeRun, names: Sequence[str]) -> None:
+    """Shut the guests down unless they may run on. One that a user starts again then holds the reboot up."""
+    if may_run_on(run, names):
+        return
+    shut_down(run, *names)
+    for name in names:
+        run.progress.nodes[name].staying = frozenset()
 
 
 def reboot_with_guests(run: UpgradeRun, name: str) -> bool:
@@ -81,10 +78,9 @@ def reboot_with_guests(run: UpgradeRun, name: str) -> bool:
     groups: list[list[Shutdown]] = shutdowns.cluster.run(
         shutdowns.admit(), f"the guests of {name} to be ready to shut down"
     )
-    _require_none_failed(run, name, shutdowns.state)
+    _require_none_failed(shutdowns.state)
     if not groups:
         return False
-    service.set_noout(run, [name])
     everyone = [item for group in groups for item in group]
     run.session.retry(lambda: record_starts(run.session, run.lease, everyone))
     _announce(run, name, [item.guest for item in everyone])
@@ -137,39 +133,39 @@ def _follow_step(run: UpgradeRun, name: str, seconds: float) -> None:
 def _why_step_failed(run: UpgradeRun, name: str) -> str:
     """Return the sentences about the guests that have kept the node from rebooting."""
     causes, commands = [], []
-    for guest in guests_of(run, name):
+    for guest in run.stayers(name):
         power = run.session.retry(partial(read_power, run.session, guest))
         if power.unfinished_shutdown_at:
             why = failure_of_task(run.session, power.history.of_type(*STOPS).since(power.unfinished_shutdown_at))
             causes.append(f"{guest.label} did not shut down ({why})")
-            commands += [] if guest.managed else [reboot.command_to_stop(guest)]
+            commands.append(reboot.command_to_stop(guest))
     if not causes:
         return f"Its guests were started again. The cause is in its journal: journalctl -u {reboot.UNIT}."
     late = f"If it goes off within {format_duration(reboot.LATE_S)}, {name} starts it again"
-    by_force = f" If it ignores the request, cut its power on {name}: {'; '.join(commands)}." if commands else ""
+    by_force = f" If it ignores the request, cut its power on {name}: {'; '.join(commands)}."
     return f"{format_short_clauses(causes)}, so the other guests were started again. {late}. {MORE_TIME}.{by_force}"
 
 
-def _shutdowns(run: UpgradeRun, name: str) -> Shutdowns:
-    """Return the shutdowns of the guests that stay on the node. The record gets those that have gone off late."""
-    guests = guests_of(run, name)
+def _shutdowns(run: UpgradeRun, *names: str) -> Shutdowns:
+    """Return the shutdowns of the guests that stay on the nodes. The record gets those that have gone off late."""
+    guests = run.stayers(*names)
     vmids = frozenset(guest.vmid for guest in guests)
     if left_off := find_left_off(run.lease.records, lambda guest: guest.vmid in vmids):
         record_left_off(run.lease, left_off)
     policy = run.task.policy(run.progress.choices, {})
     if policy.max_down:
         policy = replace(policy, failing=failing_now(run.task, run.task.resources().guests))
-    view = ClusterView(run.session, policy, run.lease.records, nodes=(name,))
+    view = ClusterView(run.session, policy, run.lease.records, nodes=names)
     view.start_with(collect_snapshot(run.session, SnapshotParts(_PARTS, Selector(vmids))))
     state = RunState(UnsavedJournal(), stays=[replace(Stay.of(guest, 0, ""), fate=Fate.STOP) for guest in guests])
     return Shutdowns(run.lease, state, view, timeout=int(run.request.options["stop_timeout"]))
 
 
-def _require_none_failed(run: UpgradeRun, name: str, state: RunState) -> None:
-    if state.not_stopped:
-        labels = {guest.vmid: guest.label for guest in guests_of(run, name)}
-        causes = [f"{labels.get(vmid, vmid)}: {why.rstrip('.')}" for vmid, why in state.not_stopped.items()]
-        raise TaskFailed(f"{name} cannot reboot. {format_short_clauses(causes)}.")
+def _require_none_failed(state: RunState) -> None:
+    stays = {stay.guest: stay for stay in state.stays}
+    if causes := [f"{stays[vmid].label}: {why.rstrip('.')}" for vmid, why in state.not_stopped.items()]:
+        node = stays[next(iter(state.not_stopped))].node
+        raise TaskFailed(f"{node} cannot reboot. {format_short_clauses(causes)}.")
 
 
 def _announce(run: UpgradeRun, name: str, guests: Sequence[Guest]) -> None:
@@ -196,26 +192,23 @@ def start_left_off_guests(task: UpgradeTask) -> None:
 def start_early(run: UpgradeRun) -> None:
     """Start the guests of the nodes that have passed their checks, or that have failed before their reboot.
 
-    They need not wait for Ceph. Those that are HA-managed wait for the end of maintenance mode, and so do the others
-    of a healthy node, to keep their order.
+    They need not wait for Ceph.
     """
     for name, node in run.progress.nodes.items():
-        vmids = {debt.vmid for debt in run.lease.record.stopped if debt.node == name}
-        if not vmids or not node.open:
+        if not node.open or all(debt.node != name for debt in run.lease.record.stopped):
             continue
-        seen = run.task.resources()
-        in_maintenance = node.maintenance or any(item.name == name and item.maintenance for item in seen.nodes)
-        held = {guest.vmid for guest in seen.guests if guest.vmid in vmids and guest.managed and in_maintenance}
-        is_healthy = node.step is NodeStep.VERIFY and not node.failure and bool(node.staying) and not held
+        is_healthy = node.step is NodeStep.VERIFY and not node.failure
         if is_healthy or (node.failure and awaits_reboot(run, name)):
             # After a failure, the return to service tries again, and fails with the cause.
             with ignoring(ApiError):
-                service.start_guests(run, [name], but=held)
+                service.start_guests(run, [name])
 
 
 def awaits_reboot(run: UpgradeRun, name: str) -> bool:
-    """Return whether the reboot of the node is due, and has not started yet."""
+    """Return whether the node is being drained, or its reboot is due and has not started yet."""
     node = run.progress.nodes[name]
+    if node.step is NodeStep.DRAIN:
+        return True
     seen = probe_node(run.task, name, but=node.staying)
     is_waiting = (
         node.step is NodeStep.RESTART and seen.booted_at is not None and next_step(node, seen) is not NodeStep.VERIFY

@@ -14,6 +14,8 @@ from ..cluster.resources import Guest
 
 STOP_TIMEOUT_S = 180
 """Seconds that a guest has to shut down unless something says otherwise, as when its node reboots."""
+HA_ORDER = -1
+"""The place of HA-managed guests in a reboot: they shut down last, and start behind no other."""
 HA_LIMIT_S = 60
 """Seconds that HA gives a guest if the request has no time limit."""
 

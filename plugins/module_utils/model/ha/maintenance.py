@@ -87,8 +87,13 @@ class Maintenance:
         Unlike :attr:`left`, this does not ask that all services are back: a rule may keep some away.
         """
         moving = any(item.state in MOVING for item in self.services) or bool(self.arriving)
+        return self.in_service and not moving
+
+    @property
+    def in_service(self) -> bool:
+        """Whether HA leaves a service on the node that is started there now."""
         asked = self.requested or self.queued
-        return not asked and self.node_state == "online" and self.mode == "active" and not moving
+        return not asked and self.node_state == "online" and self.mode == "active"
 
 
 def parse_maintenance(answer: Mapping[str, Any], node: str, rows: Iterable[Mapping[str, Any]] = ()) -> Maintenance:

@@ -55,6 +55,7 @@ class GuestShutdown:
     :ivar managed: whether the HA manager carries it out.
     :ivar together: the VMIDs of the guests that are off at the same time.
     :ivar reboot_possible: whether ``pinned=auto`` would leave the shutdown to the reboot of its node.
+    :ivar visiting: whether the work has brought the guest to its node, where it may never have started.
     """
 
     guest: Guest
@@ -64,6 +65,7 @@ class GuestShutdown:
     terms: ShutdownTerms = field(default_factory=ShutdownTerms)
     together: frozenset[int] = frozenset()
     reboot_possible: bool = False
+    visiting: bool = False
 
     @property
     def stays(self) -> bool:

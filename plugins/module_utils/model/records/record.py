@@ -20,7 +20,7 @@ from ...common.names import TaskSubject
 from ..cluster.resources import Node
 from .guest_changes import GuestChanges
 
-FORMAT = 6
+FORMAT = 7
 """The newest format of records. Only those that need it are written in it: see :func:`format_of`.
 
 Records of format 1 are only in nested pools, and are removed without a last revision.
@@ -30,6 +30,7 @@ Format 4 adds HA rules that are disabled for a while, the identities of guests, 
 jobs. A guest in an older record is the one that had its ID when the record was last written.
 Format 5 adds what was changed about guests, and upgrades with ``pinned=auto``.
 Format 6 adds what the start of a guest waits for: its storage servers, and its guest agent.
+Format 7 adds the guests that HA ignores during an upgrade, and the options that were changed about them.
 """
 PARENT_POOL = "pve-mobility"
 MAX_UNPACKED_BYTES = 2_000_000
@@ -53,6 +54,10 @@ RULE_DISABLED = "ha-rule-disabled"
 """The flag of an HA rule that work has disabled, and has to enable again."""
 DETACHED = "detached"
 """The flag of a guest that a move to another cluster has taken out of HA and replication."""
+FROM_HA = "ha-ignored"
+"""The flag of an HA resource that work has set to ``ignored``, with the state that it gets again."""
+BOOT_OPTIONS = "boot-options"
+"""The flag of such a resource whose ``onboot`` or ``startup`` an upgrade has changed."""
 RESTORED = "restored"
 """The step of a drain whose node is back in service, and whose guests need not return."""
 
@@ -369,6 +374,8 @@ def format_of(record: WorkRecord) -> int:
     They would drop the changes of guests, the order of their starts or ``stay`` without a word, and take
     ``pinned=auto`` for a damaged record.
     """
+    if record.kind == "upgrade" and any(flag.kind in (FROM_HA, BOOT_OPTIONS) for flag in record.flags):
+        return 7
     choices = record.data.get("choices")
     if not isinstance(choices, Mapping):
         choices = {}

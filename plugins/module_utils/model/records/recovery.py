@@ -16,11 +16,9 @@ from ..guests.guest_config import GuestConfig
 from ..replication.jobs import ReplicationJob
 from ..storage.disk import Disk, DiskKind
 from ..storage.storages import Storage
-from .record import HELD, RecordedGuest, WorkRecord
+from .record import FROM_HA, HELD, RecordedGuest, WorkRecord
 
 KIND = "recovery"
-FROM_HA = "ha-ignored"
-"""The flag of a service that HA was told to ignore, with the state that it is to get again: ``vm:100 started``."""
 AWAITED = "copy-awaited"
 """The flag of a job that was enabled again, and has not made its copy yet."""
 _SERVICE = re.compile(r"((?:vm|ct):\d+) (started|stopped|disabled)", re.ASCII)

@@ -10,12 +10,21 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, replace
 
-from ..records.record import DETACHED, HELD, RULE_DISABLED, RecordedGuest, WorkRecord, summarize_unfinished_work
+from ..records.record import (
+    DETACHED,
+    FROM_HA,
+    HELD,
+    RULE_DISABLED,
+    RecordedGuest,
+    WorkRecord,
+    summarize_unfinished_work,
+)
 from ..state import ClusterState
 
 _SETTINGS = {
     RULE_DISABLED: "the HA rule {} disabled",
     HELD: "the replication job {} disabled",
+    FROM_HA: "the HA resource {} ignored",
     DETACHED: "the guest {} out of HA and replication",
 }
 """The flags that stand for settings which a user could have chosen too."""

@@ -1,10 +1,11 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Guests that have to end on the node that they were on, and those that probably should."""
+"""The homes of guests: which may be down together, which have to end there, and which probably should."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, field
 
 from ...common.quantity import format_short_list, singular_or_plural
 from ...model.guests.placement import Placement
@@ -13,6 +14,23 @@ from ...model.verdicts.protection import homes_with_lost_protection
 from .plan import Plan
 
 _TERRAFORM_TAGS = frozenset({"terraform", "opentofu"})
+
+
+@dataclass(frozen=True, slots=True)
+class Homes:
+    """Tells which guests may be down together: those of one home, as in a plain reboot.
+
+    :ivar away: the node from which the work has taken each guest, by VMID.
+    :ivar round: the nodes that are emptied together. They count as one home.
+    """
+
+    away: Mapping[int, str] = field(default_factory=dict)
+    round: Collection[str] = ()
+
+    def of(self, vmid: int, node: str) -> str:
+        """Return the home of a guest that is on this node."""
+        home = self.away.get(vmid, node)
+        return min(self.round) if home in self.round else home
 
 
 def required_returns(state: ClusterState, placement: Placement, homes: Mapping[int, str]) -> dict[int, str]:

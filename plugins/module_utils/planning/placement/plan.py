@@ -23,7 +23,7 @@ from ...model.moves.move import Mode
 from ...model.software.installation import Software
 from ...model.state import ClusterState
 
-VERSION = 6
+VERSION = 7
 """The version of the format. It grows with each change of the fields.
 
 Earlier versions lack only fields that have defaults; see also ``compat/plans.py``.
@@ -99,6 +99,7 @@ class Move:
     :ivar alone: whether no other move shares the links of its nodes, because the guest is off while it is copied.
     :ivar pending: the keys of the pending changes that its restart applies.
     :ivar killed_after: the seconds after which HA kills the guest if it has not shut down; 0 if HA does not.
+    :ivar boot: the seconds after its start for which a guest counts as down, unless it is seen to serve.
     :ivar reason: why this target was chosen. It is for the trace, and is not saved.
     """
 
@@ -136,6 +137,7 @@ class Move:
     alone: bool = False
     pending: tuple[str, ...] = ()
     killed_after: int = 0
+    boot: float = 0.0
     reason: str = field(default="", compare=False, metadata=UNSAVED)
 
     @property
@@ -145,6 +147,10 @@ class Move:
     @property
     def end(self) -> float:
         return round(self.start + self.seconds, 3)
+
+    @property
+    def booted_at(self) -> float:
+        return round(self.end + self.boot, 3)
 
     @property
     def label(self) -> str:
@@ -162,6 +168,7 @@ class Stay:
     :ivar pending: the keys of the pending changes that its shutdown applies.
     :ivar killed_after: the seconds after which HA kills the guest if it has not shut down; 0 if HA does not.
     :ivar warning_texts: problem and remedy by the ID of each finding about its shutdown that does not block.
+    :ivar unprotected: whether HA manages the guest, and ignores it while its node is upgraded.
     """
 
     step: int
@@ -178,6 +185,7 @@ class Stay:
     pending: tuple[str, ...] = ()
     killed_after: int = 0
     warning_texts: Mapping[str, str] = field(default_factory=dict)
+    unprotected: bool = False
 
     @classmethod
     def of(cls, guest: Guest, step: int, why: str) -> Stay:

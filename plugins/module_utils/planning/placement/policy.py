@@ -9,6 +9,8 @@ from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import TypeVar
 
+from ...checks.finding import Finding
+from ...model.cluster.resources import Guest
 from ...model.guests.placement import WantedRule
 from ...model.records.guest_changes import GuestChanges
 from .options import Options
@@ -50,6 +52,7 @@ class Policy:
     :ivar off: guests that stay while they do not run, because they were shut down for this work.
     :ivar exclude: guests that stay in any case.
     :ivar stay: the selector of the guests that go down with their node, as it was typed. ``staying`` has their VMIDs.
+    :ivar homebound: why the planner has added further guests to ``staying``, by VMID.
     :ivar max_down: how many guests with a tag may be down at once, by tag.
     :ivar failing: guests that run but fail their proof, and so count as down.
     :ivar rules: the placement rules as they were written. ``judge.placement`` has them with their guests.
@@ -58,6 +61,7 @@ class Policy:
         leave.
     :ivar absences: for each node that an upgrade has yet to restart, the seconds for which guests that stay are off.
     :ivar returning: whether an upgrade brings its guests home.
+    :ivar upgrading: whether an upgrade shuts down the guests that stay, after the drain. HA ignores them meanwhile.
     :ivar plain_reboot: whether the nodes that are emptied get an ordinary reboot: for no major release, and without the
         user's own hook. With :attr:`stops_late`, they then shut down the guests that stay by themselves.
     """
@@ -70,6 +74,7 @@ class Policy:
     exclude: frozenset[int] = frozenset()
     stay: tuple[str, ...] = ()
     staying: frozenset[int] = frozenset()
+    homebound: Mapping[int, Finding] = field(default_factory=dict)
     max_down: Mapping[str, int] = field(default_factory=dict)
     failing: frozenset[int] = frozenset()
     rules: tuple[WantedRule, ...] = ()
@@ -77,11 +82,16 @@ class Policy:
     relax_ha_rules: bool = False
     absences: Mapping[str, float] = field(default_factory=dict)
     returning: bool = False
+    upgrading: bool = False
     plain_reboot: bool = False
 
     @property
     def stops_late(self) -> bool:
         return stops_late(self.pinned, self.stay)
+
+    def is_visitor(self, guest: Guest) -> bool:
+        """Return whether the work has taken the guest from another node than the one that it is on."""
+        return self.judge.homes.get(guest.vmid, guest.node) != guest.node
 
     def with_debts(self: _Policy, homes: Mapping[int, str], changes: Iterable[GuestChanges]) -> _Policy:
         """Return the policy for work that has taken guests from these homes, and changed these things about them."""

@@ -26,9 +26,12 @@ from ...model.state import ClusterState
 from ...model.storage.storage_types import ZFS
 from .affinity import Affinity
 from .capacity import NO_STORAGE
+from .home import Homes
 from .plan import Fate, How, Move, Proof, Room, Stay, Step, StepKind, rounds_of
 from .policy import Policy
 from .versions import OLDER_RELEASE, node_versions
+
+_ROUNDING_S = 0.01
 
 Place = tuple[str, str]
 """A node, and a storage on it; the storage is empty for memory."""
@@ -89,6 +92,7 @@ def verify_plan(
         round_moves = [move for step in group for move in by_step.get(step.number, ())]
         # What a failback brings back moves after the node was worked on.
         _replay_moves(replay, [move for move in round_moves if move.how is not How.FAILBACK])
+        _check_homes_take_turns(replay, round_moves, [step.node for step in group])
         if len(group) > 1:
             _check_nodes_away_together(replay, [step.node for step in group], api_nodes)
         for step in group:
@@ -224,10 +228,24 @@ def _replay_move_end(replay: _Replay, move: Move) -> None:
 
 
 def _check_node_is_empty(replay: _Replay, step: Step, stopped: Collection[int]) -> None:
-    """Record a violation for each guest that would still run on the node when it restarts."""
+    """Record a violation for each guest that would still run on the node when it restarts, or came only to stop."""
     for guest in replay.state.guests:
+        if guest.vmid in stopped and step.node not in (guest.node, replay.policy.judge.homes.get(guest.vmid)):
+            replay.add_violation(f"{guest.label} would migrate to {step.node}, and be shut down there. Add it to stay.")
         if replay.where[guest.vmid] == step.node and guest.running and guest.vmid not in stopped:
             replay.add_violation(f"{guest.label} would still run on {step.node} when it reboots.")
+
+
+def _check_homes_take_turns(replay: _Replay, moves: Iterable[Move], nodes: Collection[str]) -> None:
+    """Record a violation if restart migrations have guests of different homes down together, boots included."""
+    homes = Homes(replay.policy.judge.homes, nodes)
+    down: dict[str, Move] = {}
+    for move in sorted((move for move in moves if move.mode is Mode.RESTART), key=lambda move: move.start):
+        home = homes.of(move.along or move.guest, move.source)
+        for other_home, other in down.items():
+            if other_home != home and other.booted_at > move.start + _ROUNDING_S:
+                replay.add_violation(f"{move.label} of {home} would be down with {other.label} of {other_home}.")
+        down[home] = max(move, down.get(home, move), key=lambda item: item.booted_at)
 
 
 def _check_nodes_away_together(replay: _Replay, nodes: Sequence[str], api_nodes: Collection[str]) -> None:

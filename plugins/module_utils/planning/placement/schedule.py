@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import math
 from collections import Counter, deque
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 from .estimate import Rates
@@ -30,6 +30,8 @@ class Job:
     :ivar limit: the most bytes a second that the move may send.
     :ivar budgets: tags for which its guest counts as down, each with the number of such moves that may run at once.
     :ivar exclusive: whether no other move from its source or to its target runs at the same time.
+    :ivar home: the home of the guests that are down for the move; empty if none is. Homes take turns.
+    :ivar boot: the seconds for which its guest is still down after the move.
     """
 
     id: int
@@ -44,6 +46,8 @@ class Job:
     limit: float = math.inf
     budgets: tuple[tuple[str, int], ...] = ()
     exclusive: bool = False
+    home: str = ""
+    boot: float = 0.0
 
     def alone(self, rate: float) -> float:
         """Return the seconds that the move takes when nothing else is sent."""
@@ -82,26 +86,33 @@ class _Schedule:
         self.out = Counter[str]()
         self.into = Counter[str]()
         self.managed = Counter[str]()
-        self.queues: dict[tuple[str, str], deque[tuple[int, Job]]] = {}
+        self.queues: dict[tuple[str, str, str], deque[tuple[int, Job]]] = {}
+        self.down_until: dict[Job, float] = {}
         self.waiting = 0
 
     def run(self, jobs: Sequence[Job]) -> dict[int, tuple[float, float]]:
         """Simulate the jobs, and return the start and end time of each one that can start."""
         for rank, job in enumerate(jobs):
-            self.queues.setdefault((job.source, job.target), deque()).append((rank, job))
+            self.queues.setdefault((job.source, job.target, job.home), deque()).append((rank, job))
         self.waiting = len(jobs)
         self._start_ready_jobs(self.queues)
-        while self.running:
+        while self.running or self.down_until:
             touched = self._advance()
             if self.waiting:
-                self._start_ready_jobs([key for key in self.queues if key[0] in touched or key[1] in touched])
+                self._start_ready_jobs(self._queues_to_try(touched))
                 if not self.running:
                     self._start_ready_jobs(self.queues)
             if not self.running and self.waiting:
                 self._unblock()
         return self.slots
 
-    def _start_ready_jobs(self, keys: Iterable[tuple[str, str]]) -> None:
+    def _queues_to_try(self, touched: set[str]) -> Iterator[tuple[str, str, str]]:
+        """Yield the queues of the nodes at which a move has ended, and those whose home may have its turn."""
+        for source, target, home in self.queues:
+            if source in touched or target in touched or (home and not self.down_until):
+                yield source, target, home
+
+    def _start_ready_jobs(self, keys: Iterable[tuple[str, str, str]]) -> None:
         """Start what can start, in the order of the jobs."""
         keys = list(keys)
         while True:
@@ -127,7 +138,8 @@ class _Schedule:
                     queue.remove(item)
                     self._start(item[1])
                     return
-        self.waiting = 0
+        if not self.down_until:
+            self.waiting = 0
 
     def _can_start(self, job: Job) -> bool:
         limits = self.limits
@@ -141,6 +153,8 @@ class _Schedule:
             return False
         if any(item not in self.slots for item in job.after):
             return False
+        if job.home and any(other.home != job.home for other in self.down_until):
+            return False
         if job.beside is not None:
             return job.beside in self.started
         sharing = (item.job for item in self.running if item.job.source == job.source or item.job.target == job.target)
@@ -152,6 +166,8 @@ class _Schedule:
         """Count the job as running from now on."""
         self.running.append(_Running(job, start=self.now, until=self.now + job.lead, left=float(job.bytes)))
         self.started.add(job.id)
+        if job.home:
+            self.down_until[job] = math.inf
         self.out[job.source] += 1
         self.into[job.target] += 1
         self.managed[job.source] += job.ha
@@ -160,7 +176,7 @@ class _Schedule:
     def _advance(self) -> set[str]:
         """Go to the next moment at which something changes. Return the nodes at which a move has ended."""
         self._share_bandwidth()
-        moment = min(item.until for item in self.running)
+        moment = min([*(item.until for item in self.running), *self.down_until.values()])
         passed = moment - self.now
         self.now = moment
         touched: set[str] = set()
@@ -175,6 +191,7 @@ class _Schedule:
             else:
                 self._end(item)
                 touched |= {item.job.source, item.job.target}
+        self.down_until = {job: until for job, until in self.down_until.items() if until > moment}
         return touched
 
     def _share_bandwidth(self) -> None:
@@ -194,6 +211,8 @@ class _Schedule:
         job = item.job
         self.running.remove(item)
         self.slots[job.id] = (item.start, self.now)
+        if job.home:
+            self.down_until[job] = self.now + job.boot
         self.out[job.source] -= 1
         self.into[job.target] -= 1
         self.managed[job.source] -= job.ha

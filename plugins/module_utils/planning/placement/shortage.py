@@ -28,6 +28,7 @@ class RoomClaim:
     :ivar moving_s: the downtime that it adds if they leave.
     :ivar staying_s: their downtime if they stay, from the moment at which the last guest of their node is off.
     :ivar shutdown_s: the seconds for which their node waits for them.
+    :ivar visitors: how many of them have their home on another node.
     """
 
     vmids: tuple[int, ...]
@@ -38,16 +39,19 @@ class RoomClaim:
     moving_s: float
     staying_s: float
     shutdown_s: float
+    visitors: int = 0
 
 
 class ChoiceCost(NamedTuple):
     """What a choice costs. Less is better, and an earlier field outweighs all later ones.
 
     :ivar over_budget: the number of guests that are down beyond what ``max_down`` allows.
+    :ivar visitors: the number of guests that are down with another node than their own.
     :ivar managed: the number of HA-managed guests that are down although they could leave at no cost.
     """
 
     over_budget: int
+    visitors: int
     managed: int
     seconds: int
 
@@ -67,9 +71,10 @@ def cost_of(
     down = {vmid for claim in staying for vmid in claim.vmids}
     seconds = sum(claim.staying_s + len(claim.vmids) * slowest[claim.node] for claim in staying)
     return ChoiceCost(
-        sum(max(0, len(budget.members.keys() & down | budget.down) - budget.limit) for budget in budgets),
-        sum(claim.managed for claim in staying if not claim.moving_s),
-        round(seconds + sum(claim.moving_s for claim in moving)),
+        over_budget=sum(max(0, len(budget.members.keys() & down | budget.down) - budget.limit) for budget in budgets),
+        visitors=sum(claim.visitors for claim in staying),
+        managed=sum(claim.managed for claim in staying if not claim.moving_s),
+        seconds=round(seconds + sum(claim.moving_s for claim in moving)),
     )
 
 
@@ -82,9 +87,10 @@ def share_memory(claims: Sequence[RoomClaim], room: Mapping[str, int], budgets: 
     """
     protected = {vmid for budget in budgets for vmid in budget.members}
 
-    def worth(claim: RoomClaim) -> tuple[bool, bool, float]:
+    def worth(claim: RoomClaim) -> tuple[bool, bool, bool, float]:
         saved_s = claim.staying_s + claim.shutdown_s - claim.moving_s
-        return not protected.isdisjoint(claim.vmids), bool(claim.managed and not claim.moving_s), saved_s / claim.size
+        is_protected = not protected.isdisjoint(claim.vmids)
+        return is_protected, bool(claim.visitors), bool(claim.managed and not claim.moving_s), saved_s / claim.size
 
     def cost(order: Sequence[RoomClaim]) -> ChoiceCost:
         return cost_of(claims, _admit(order, room), budgets)

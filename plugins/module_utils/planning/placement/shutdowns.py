@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
 from ...checks.finding import Finding
@@ -16,7 +16,7 @@ from ...model.moves.move import Mode
 from ...model.moves.shutdown import GuestShutdown, Occasion
 from ...model.state import ClusterState
 from .networks import check_networks_of_plan
-from .plan import Fate, How, Move, Stay
+from .plan import Fate, Move, Stay
 from .policy import Pinned, Policy
 
 OF_ANY_SHUTDOWN = frozenset({*CONSENTS, PENDING.id, HA_LIMIT.id, UNPROVEN_BOOT.id})
@@ -30,13 +30,11 @@ def judge_shutdowns(
 
     :param state: the cluster before the round.
     """
-    by_maintenance = {move.source for move in moves if move.how is How.MAINTENANCE}
     findings = []
     for move in moves:
         guest = state.guest(move.guest)
         if move.mode is Mode.RESTART and guest is not None and guest.running and guest.node == move.source:
-            may_stay = move.how is How.REQUEST and policy.pinned is not Pinned.AUTO
-            possible = may_stay and is_reboot_possible(state, policy, guest, by_maintenance)
+            possible = policy.plain_reboot and move.along is None and policy.pinned is not Pinned.AUTO
             shutdown = GuestShutdown(
                 guest, state, Occasion.MIGRATION, managed=move.ha, terms=policy.judge.terms, reboot_possible=possible
             )
@@ -46,37 +44,28 @@ def judge_shutdowns(
     for stay in stays:
         guest, found = state.guest(stay.guest), []
         if stay.guest in off and guest is not None and guest.running and guest.node == stay.node:
-            found = judge_shutdown(_shutdown_of_stayer(state, policy, guest, off, by_maintenance))
+            found = judge_shutdown(_shutdown_of_stayer(state, policy, guest, off))
+            stay = replace(stay, unprotected=policy.upgrading and state.managed(guest))
         findings += found
         judged.append(_with_findings(stay, found, policy) if found else stay)
     findings += check_networks_of_plan(state, policy, moves, stays)
     return judged, with_all_consents(findings)
 
 
-def is_reboot_possible(state: ClusterState, policy: Policy, guest: Guest, by_maintenance: Collection[str]) -> bool:
-    """Return whether the node of a guest could shut it down as a part of its own reboot.
-
-    :param by_maintenance: the nodes that maintenance mode has to empty first. It would move an HA-managed guest too.
-    """
-    return policy.plain_reboot and not (state.managed(guest) and guest.node in by_maintenance)
-
-
-def _shutdown_of_stayer(
-    state: ClusterState, policy: Policy, guest: Guest, off: frozenset[int], by_maintenance: Collection[str]
-) -> GuestShutdown:
-    possible = is_reboot_possible(state, policy, guest, by_maintenance)
-    if possible and policy.stops_late:
+def _shutdown_of_stayer(state: ClusterState, policy: Policy, guest: Guest, off: frozenset[int]) -> GuestShutdown:
+    if policy.plain_reboot and policy.stops_late:
         occasion = Occasion.REBOOT
     else:
-        occasion = Occasion.UPGRADE if policy.absences else Occasion.DRAIN
+        occasion = Occasion.UPGRADE if policy.upgrading else Occasion.DRAIN
     return GuestShutdown(
         guest=guest,
         state=state,
         occasion=occasion,
-        managed=state.managed(guest),
+        managed=state.managed(guest) and not policy.upgrading,
         terms=policy.judge.terms,
         together=off,
-        reboot_possible=possible,
+        reboot_possible=policy.plain_reboot,
+        visiting=policy.is_visitor(guest),
     )
 
 

@@ -48,7 +48,6 @@ def _keep_those_better_off_here(search: TargetSearch, budgets: Sequence[Disrupti
     if not (restarting and policy.pinned is Pinned.AUTO and policy.absences):
         return
     rates = Rates.of(state, policy.judge.thresholds)
-    by_maintenance = {item.guest.node for item in search.placed.values() if item.how is How.MAINTENANCE}
 
     def urgency(item: PlacedGuest) -> tuple[bool, int, float]:
         # Once the slowest guest stays, the others delay nobody by staying too.
@@ -58,7 +57,7 @@ def _keep_those_better_off_here(search: TargetSearch, budgets: Sequence[Disrupti
     for item in sorted(filter(search.moves_alone, restarting), key=urgency):
         down = _going_down(search)
         beside = [guest for guest in down if guest.node == item.guest.node]
-        reason = reason_to_stay(item, policy, rates, by_maintenance, beside)
+        reason = reason_to_stay(item, policy, rates, beside)
         vmids = [guest.vmid for guest in (item.guest, *down)]
         if reason is not None and not any(budget.excess(vmids) for budget in budgets):
             search.undo_placement(item.guest.vmid)
@@ -138,6 +137,7 @@ def _claim(
         node=node,
         size=max(1, sum(guest.memory_in_use for guest in unit if guest.running)),
         targets=tuple(dict.fromkeys(targets)),
+        visitors=sum(map(search.policy.is_visitor, unit)),
         managed=sum(map(state.managed, unit)),
         moving_s=sum(_more_restarts(search, facts) * restart_downtime_s(facts, rates) for facts in restarting),
         staying_s=sum(absence_s + power_times(state, guest).boot_s for guest in unit),

@@ -17,6 +17,7 @@ from ...model.moves.storage_map import is_same_pool
 from .budgets import DisruptionBudget
 from .downtime import power_times
 from .estimate import HA_OVERHEAD, Estimate, Rates, estimate_move, seen_shutdown_s
+from .home import Homes
 from .placed import PlacedGuest
 from .plan import How, Move, ParallelLimits
 from .schedule import Job, schedule
@@ -130,6 +131,16 @@ def _departures_to_await(began: Sequence[PlacedGuest], slots: Mapping[int, tuple
     return found
 
 
+def _homes_that_go_down(items: Iterable[PlacedGuest], homes: Homes) -> dict[int, str]:
+    """Return the home of each guest whose move restarts it, or a guest that it takes along, by VMID."""
+    found = {}
+    for item in items:
+        if item.judged.facts.mode is Mode.RESTART:
+            leader = item.along or item.guest.vmid
+            found[leader] = homes.of(leader, item.guest.node)
+    return found
+
+
 def schedule_moves(
     placed: Iterable[PlacedGuest],
     rates: Rates,
@@ -139,23 +150,30 @@ def schedule_moves(
     start: float = 0.0,
     budgets: Sequence[DisruptionBudget] = (),
     *,
+    homes: Homes | None = None,
     least_downtime: bool = False,
 ) -> TimedMoves:
     """Estimate, order and schedule the moves of placed guests.
 
     :param first: ID of the first move.
+    :param homes: the homes of the guests; None if each is at home.
     :param least_downtime: whether a guest that is off while it is copied gets the links of its nodes to itself.
     """
     items = list(placed)
     estimates = {item.guest.vmid: estimate_move(item.judged.facts, rates) for item in items}
     ordered = order_moves(items, {vmid: found.seconds for vmid, found in estimates.items()})
     alone = {item.guest.vmid for item in items if least_downtime and _needs_link(item, estimates[item.guest.vmid])}
+    restarting = [item for item in items if item.judged.facts.mode is Mode.RESTART]
+    boots = {item.guest.vmid: power_times(item.judged.facts.state, item.guest).boot_wait_s for item in restarting}
+    down = _homes_that_go_down(items, homes or Homes())
     jobs = [
         replace(
             job_of(item.judged.facts, estimates[item.guest.vmid], rates),
             after=tuple(other for other in item.after if other in estimates),
             beside=item.along if item.along in estimates else None,
             budgets=_restart_limits(item, budgets),
+            home=down.get(item.along or item.guest.vmid, ""),
+            boot=boots.get(item.guest.vmid, 0.0),
             exclusive=item.guest.vmid in alone,
         )
         for item in ordered
@@ -213,6 +231,7 @@ def schedule_moves(
             alone=guest.vmid in alone,
             pending=pending_keys(item.judged.findings),
             killed_after=ha_limit_s(item.judged.findings),
+            boot=boots.get(guest.vmid, 0.0),
             reason=item.reason,
         )
 

@@ -220,7 +220,8 @@ class TargetSearch:
     def place_unit(self, unit: tuple[Guest, ...]) -> None:
         """Place a group of guests, making room or splitting it if needed, or else record why it stays."""
         if chosen := [guest for guest in unit if guest.vmid in self.policy.staying]:
-            self.hold(unit, chosen_to_stay(chosen[0], with_partners=len(chosen) < len(unit)))
+            by_option = chosen_to_stay(chosen[0], with_partners=len(chosen) < len(unit))
+            self.hold(unit, self.policy.homebound.get(chosen[0].vmid, by_option))
             return
         hindrance = self._place_by_least_means(unit)
         if hindrance is None:

@@ -5,7 +5,7 @@
 from __future__ import annotations
 
 import enum
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 
 from ...checks import cpu
 from ...checks.finding import Finding, block
@@ -14,12 +14,11 @@ from ...common.quantity import format_duration
 from ...model.cluster.resources import Guest
 from ...model.moves.move import Mode, MoveFacts
 from ...model.verdicts.lifelines import is_lifeline
-from .downtime import power_times, slowest_shutdown_s
+from .downtime import power_times, reboot_downtimes
 from .estimate import Rates, estimate_move
 from .placed import PlacedGuest
 from .plan import How
 from .policy import Policy
-from .shutdowns import is_reboot_possible
 
 _MARGIN = 1.25
 """By how much the move of a container must be longer than staying. Away, it does not depend on the node's return."""
@@ -36,37 +35,28 @@ class Means(enum.IntEnum):
     RESTART = 2
 
 
-def reason_to_stay(
-    item: PlacedGuest, policy: Policy, rates: Rates, by_maintenance: Collection[str], beside: Sequence[Guest]
-) -> Finding | None:
+def reason_to_stay(item: PlacedGuest, policy: Policy, rates: Rates, beside: Sequence[Guest]) -> Finding | None:
     """Return why an upgrade keeps a guest on its node that could move with a restart; None if it moves.
 
-    :param by_maintenance: the nodes from which maintenance mode moves guests.
     :param beside: the guests that stay on its node in any case.
     """
     guest, facts = item.guest, item.judged.facts
     absence_s = policy.absences.get(guest.node)
-    if facts.mode is not Mode.RESTART or item.how is not How.REQUEST or not absence_s:
+    if facts.mode is not Mode.RESTART or not absence_s:
         return None
     if is_lifeline(facts.state, guest):
-        if not is_reboot_possible(facts.state, policy, guest, by_maintenance):
+        if not policy.plain_reboot:
             return None
         why = "this run depends on it, and it cannot migrate live, so it reboots with its node"
         return block(STAYING_IS_SHORTER, why, "use a VM that can migrate live")
-    if facts.managed and guest.node in by_maintenance:
-        # It would be off during the installation too.
+    if policy.is_visitor(guest):
         return None
-    home = policy.judge.homes.get(guest.vmid, guest.node)
-    has_to_return = policy.returning or guest.vmid in policy.judge.placement.home
-    if has_to_return and item.target == home:
-        return None
+    has_to_return = policy.returning or guest.vmid in policy.judge.placement.home or item.how is How.MAINTENANCE
     moves_again = has_to_return or item.target in policy.absences
     moving_s = (2 if moves_again and not _returns_live(item) else 1) * restart_downtime_s(facts, rates)
-    times = power_times(facts.state, guest)
     # The node reboots when its last guest is off, so a slow one keeps the others down too.
-    others_s = slowest_shutdown_s(facts.state, beside)
-    delay_s = max(0.0, times.shutdown_s - others_s)
-    staying_s = others_s + delay_s * (1 + len(beside)) + absence_s + times.boot_s
+    staying_s = sum(reboot_downtimes(facts.state, [guest, *beside], absence_s).values())
+    staying_s -= sum(reboot_downtimes(facts.state, beside, absence_s).values())
     if moving_s < staying_s * (1 if facts.restarts_vm else _MARGIN):
         return None
     longer = f"a restart migration would cause a downtime of {format_duration(moving_s)}"

@@ -4,8 +4,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
+from functools import partial
 
 from ...checks.lifelines import with_all_consents
 from ...checks.tasks import after_temporary_tasks
@@ -40,6 +41,7 @@ from ..placement.relaxing import (
 from ..placement.repair import Repair
 from ..placement.servers import check_servers_of_plan
 from ..placement.versions import node_versions, version_above_all
+from .homebound import down_for_too_long, stopped_elsewhere
 from .onboot import with_onboot
 from .order import candidate_orders, count_target_choices
 from .policy import Homing, NodeNeeds, UpgradePolicy
@@ -62,7 +64,7 @@ def plan_upgrade(
     :param homes: the node from which an earlier run has moved each guest, by VMID.
     :raises Invalid: a named node does not exist.
     """
-    policy = policy or UpgradePolicy(stopped=False)
+    policy = replace(policy or UpgradePolicy(stopped=False), upgrading=True)
     # Nodes that an interrupted upgrade has left open take guests again in later steps.
     nodes = tuple(replace(node, cordon="") if node.cordon == "upgrade" else node for node in state.nodes)
     state = after_temporary_tasks(replace(state, nodes=nodes))
@@ -88,8 +90,8 @@ def _best_plan(state: ClusterState, policy: UpgradePolicy, homes: Mapping[int, s
     affinity = Affinity.of(state, policy.judge)
     found = count_target_choices(state, affinity, policy)
     tries = max(1, min(TRIES, ENOUGH_WORK // max(1, len(state.guests))))
-    simulations = []
-    for order in candidate_orders(state, restarts, safe, found, known, policy, tries):
+
+    def simulate(order: tuple[str, ...], policy: UpgradePolicy) -> UpgradeSimulation:
         simulation = UpgradeSimulation(
             state=state,
             affinity=affinity,
@@ -102,8 +104,26 @@ def _best_plan(state: ClusterState, policy: UpgradePolicy, homes: Mapping[int, s
             changes=tuple(policy.judge.changes.values()),
         )
         simulation.run(order, installs)
-        simulations.append(simulation)
-    return with_onboot(_build_plan(state, policy, min(simulations, key=_cost), tuple(left), safe), state)
+        return simulation
+
+    simulations: list[UpgradeSimulation] = []
+    for order in candidate_orders(state, restarts, safe, found, known, policy, tries):
+        simulations += _until_none_is_worse_off(state, policy, partial(simulate, order))
+    best = min(simulations, key=partial(_cost, state))
+    return with_onboot(_build_plan(state, policy, best, tuple(left), safe), state)
+
+
+def _until_none_is_worse_off(
+    state: ClusterState, policy: UpgradePolicy, simulate: Callable[[UpgradePolicy], UpgradeSimulation]
+) -> Iterator[UpgradeSimulation]:
+    """Yield simulations, each of which keeps the guests at home that were worse off for leaving in the one before."""
+    while True:
+        simulation = simulate(policy)
+        yield simulation
+        worse_off = down_for_too_long(state, simulation) | stopped_elsewhere(state, simulation)
+        if policy.staying.issuperset(worse_off):
+            return
+        policy = replace(policy, staying=policy.staying.union(worse_off), homebound={**worse_off, **policy.homebound})
 
 
 def plan_return(
@@ -230,11 +250,11 @@ def _reason_to_skip(state: ClusterState, node: Node, policy: UpgradePolicy, need
     return ""
 
 
-def _cost(simulation: UpgradeSimulation) -> tuple[int, bool, int, int, int, int, int, int, float]:
+def _cost(before: ClusterState, simulation: UpgradeSimulation) -> tuple[float, ...]:
     """Return what makes a plan worse, the worst first.
 
-    That is skipped nodes, refused shutdowns, broken budgets, HA-managed guests that find no room, and with
-    ``pinned=auto`` the downtime. Then come rounds, moves, bytes and time.
+    That is skipped nodes, refused shutdowns, broken budgets, guests that are worse off than in a plain reboot,
+    HA-managed guests that find no room, and with ``pinned=auto`` the downtime. Then come rounds, moves, bytes and time.
     """
     state, stays = simulation.state, simulation.stays
     downtime = sum(move.downtime for move in simulation.moves) + sum(stay.downtime for stay in stays)
@@ -242,8 +262,10 @@ def _cost(simulation: UpgradeSimulation) -> tuple[int, bool, int, int, int, int,
     rounds = max((step.round for step in simulation.steps), default=0)
     return (
         len(simulation.left),
+        len(stopped_elsewhere(before, simulation)),
         bool(simulation.policy.judge.blocking(simulation.findings)),
         len(_budget_problems(state, simulation)),
+        len(down_for_too_long(before, simulation)),
         sum(map(state.managed, filter(None, map(state.guest, crowded_out)))),
         round(downtime / _SAME_DOWNTIME_S) if simulation.policy.pinned is Pinned.AUTO else 0,
         rounds,
@@ -289,7 +311,7 @@ def _build_plan(
         state,
         simulation.moves,
         simulation.steps,
-        policy,
+        policy.with_debts(simulation.homes, simulation.changes),
         simulation.stays,
         releases_only,
         upgraded=upgraded,

@@ -20,6 +20,8 @@ from .policy import Homing
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.+~-]{0,127}")
 _FAULT = re.compile(r"[a-z]+:[\w.-]{1,128}")
 _PART = re.compile(r"[\w.:+-]{1,128}")
+_HA_STATE = re.compile(r"(vm|ct):[0-9]+ started")
+_BOOT_OPTION = re.compile(r"(onboot|startup) [a-z0-9=,]*")
 _FLAG = re.compile(r"cluster|osd\.[0-9]+")
 
 
@@ -67,7 +69,10 @@ class NodeProgress:
     :ivar health: what worked before the node's installation, such as ``{"ports:bond0": ["eno1"]}``. None if not read.
     :ivar modules: the modules that DKMS had built for the running kernel before the installation.
     :ivar absence_s: the seconds for which the plan expects guests that stay on the node to be off.
-    :ivar staying: the guests that run on during the installation, and are shut down just before the restart.
+    :ivar staying: the guests that run on after the drain, and go down with the node.
+    :ivar ha_states: the state before of each of them that HA ignores meanwhile, by the ID of its HA resource.
+    :ivar boot_options: their ``onboot`` and ``startup`` before, as far as those were changed; empty if not set.
+    :ivar recoverable: those of them that would have their disks and devices on another node.
     """
 
     step: NodeStep = NodeStep.WAITING
@@ -91,6 +96,9 @@ class NodeProgress:
     modules: tuple[str, ...] = ()
     absence_s: int = 0
     staying: frozenset[int] = frozenset()
+    ha_states: dict[str, str] = field(default_factory=dict)
+    boot_options: dict[str, dict[str, str]] = field(default_factory=dict)
+    recoverable: frozenset[int] = frozenset()
 
     @property
     def open(self) -> bool:
@@ -101,6 +109,12 @@ class NodeProgress:
     def out_of_service(self) -> bool:
         """Whether the node must not get guests."""
         return self.open and self.step is not NodeStep.SETTLE
+
+    def forget_round(self) -> None:
+        """Drop what only an open node needs, because the record has little room."""
+        self.health = None
+        self.staying = frozenset()
+        self.recoverable = frozenset()
 
 
 @dataclass(frozen=True, slots=True)
@@ -232,6 +246,9 @@ def from_record(data: Any) -> UpgradeProgress:
     for node in nodes:
         wrong += _invalid_versions(node.versions) + _invalid_versions(node.own_versions)
         wrong += [name for name in node.modules if not _PART.fullmatch(name)]
+        wrong += [sid for sid, state in node.ha_states.items() if not _HA_STATE.fullmatch(f"{sid} {state}")]
+        for options in node.boot_options.values():
+            wrong += [key for key, value in options.items() if not _BOOT_OPTION.fullmatch(f"{key} {value}")]
         for part, members in (node.health or {}).items():
             wrong += [name for name in (part, *members) if not _PART.fullmatch(name)]
     if wrong:

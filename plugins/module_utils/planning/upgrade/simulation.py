@@ -26,7 +26,7 @@ from ..placement.capacity import resources_for_move
 from ..placement.downtime import with_downtimes
 from ..placement.estimate import Rates
 from ..placement.explain import TargetRefusals
-from ..placement.home import required_returns
+from ..placement.home import Homes, required_returns
 from ..placement.moves import MoveBuilder
 from ..placement.placed import PlacedGuest
 from ..placement.plan import Fate, How, Move, SkippedNode, Stay, Step, StepKind, cannot_leave
@@ -281,14 +281,10 @@ class UpgradeSimulation:
         """Add the moves, upgrades and returns of one round, or skip its node if a guest cannot leave."""
         numbers = {node: number for number, node in enumerate(placing.sources, len(self.steps) + 1)}
         choose_stayers(placing)
-        by_maintenance = {item.guest.node for item in placing.placed.values() if item.how is How.MAINTENANCE}
         held: list[Stay] = []
         for node, number in numbers.items():
             of_node = [stay_of(item, number, self.policy) for item in placing.held.values() if item.guest.node == node]
-            # Maintenance mode would move the HA-managed guests that stay, so they are off from the drain on.
-            is_early = node in by_maintenance and self.policy.stops_late and self.policy.installs_packages_on(node)
-            early_s = self.policy.install if is_early and not self.policy.is_major(node, self.known[node]) else 0.0
-            held += with_downtimes(self.state, of_node, placing.policy.absences.get(node, 0.0), early_s)
+            held += with_downtimes(self.state, of_node, placing.policy.absences.get(node, 0.0))
             self.stays += placing.stays(number, node)
         leaving = {item.guest.vmid for item in placing.held.values() if placing.has_to_leave(item.guest)}
         holding = [item for item in held if item.fate is Fate.HOLDS and item.guest in leaving]
@@ -306,7 +302,7 @@ class UpgradeSimulation:
         for vmid, item in placing.placed.items():
             leader = placing.placed.get(item.along or vmid, item)
             steps[vmid] = numbers.get(leader.guest.node, numbers[placing.source])
-        timed = self._add_moves(placed, numbers[placing.source], steps=steps)
+        timed = self._add_moves(placed, numbers[placing.source], steps=steps, emptied=placing.sources)
         held, findings = judge_shutdowns(placing.state, placing.policy, timed.moves, held)
         self.stays += held
         self.findings += findings
@@ -335,10 +331,12 @@ class UpgradeSimulation:
         placed: Iterable[PlacedGuest],
         number: int,
         steps: Mapping[int, int] | None = None,
+        emptied: Collection[str] = (),
     ) -> TimedMoves:
         """Add the moves of a step, and go on with the cluster as it is after them.
 
         :param steps: the number of each move's step by VMID, if the moves belong to several steps.
+        :param emptied: the nodes of the round.
         """
         budgets = budgets_of(self.state.guests, self.policy.max_down)
         placed = list(placed)
@@ -351,8 +349,13 @@ class UpgradeSimulation:
             len(self.moves) + 1,
             self.time,
             budgets,
+            homes=Homes(self.homes, emptied),
             least_downtime=self.policy.pinned is Pinned.AUTO,
         )
+        if self.policy.upgrading:
+            # The next step may take guests of another home down.
+            visitors = (move for move in found.moves if self.homes.get(move.guest) not in emptied)
+            found = replace(found, end=max([found.end, *(move.booted_at for move in visitors)]))
         if steps and set(steps.values()) != {number}:
             found = replace(found, moves=tuple(replace(move, step=steps[move.guest]) for move in found.moves))
         found = replace(found, moves=tuple(map(self._with_isos_put_back, found.moves)))

@@ -1,0 +1,187 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Takes the HA-managed guests that stay on a node out of HA's hands for the time of that node, and gives them back.
+
+In the state ``ignored``, a guest keeps running in maintenance mode, and is shut down and started like any other
+(docs/proxmox-ve.md §7.6).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from functools import partial
+
+from ...api import read
+from ...api.clock import ClockWithChore
+from ...api.errors import ApiError, TimedOut
+from ...common.ignoring import ignoring
+from ...common.quantity import format_short_list
+from ...model.cluster.options import parse_cluster_options
+from ...model.cluster.resources import Guest
+from ...model.ha.maintenance import parse_maintenance
+from ...model.records.recovery import local_disks
+from ...model.state import ClusterState
+from ...planning.upgrade.progress import NodeStep
+from ...work.engine import wait
+from ..guest.halted import halted_by
+from ..power.reading import POLL
+from ..power.together import Shutdown, plan_shutdowns
+from ..selector import Selector
+from ..snapshot.collect import SnapshotParts, collect_snapshot
+from .run import UpgradeRun
+from .settings import set_guest_options, set_ha_state
+
+_PARTS = frozenset({"nodes", "guests", "guest_configs", "storages", "replication"})
+_LET_GO_S = 120.0
+"""Seconds to wait for the HA manager to drop a guest. It does so in its next round."""
+_RECOVERING_POLICIES = ("failover", "migrate")
+"""The values of ``shutdown_policy`` with which guests do not wait for a node that reboots."""
+
+
+def take(run: UpgradeRun, name: str) -> None:
+    """Make HA ignore the running guests that stay on the node, and let the node start them when it boots.
+
+    :raises MobilityError: HA still manages one, so maintenance mode would migrate it.
+    """
+    running = [guest for guest in run.stayers(name) if guest.running]
+    managed = [guest for guest in running if guest.managed]
+    if not managed:
+        return
+    node, states = run.progress.nodes[name], _read_states(run)
+    state = collect_snapshot(run.session, SnapshotParts(_PARTS, Selector(node.staying)))
+    stayers = [item for group in plan_shutdowns(state, running, 0) for item in group]
+    has_delays = any(item.startup.up_s for item in stayers)
+    changes = {}
+    for item in stayers:
+        guest = item.guest
+        if states.get(guest.sid) != "started":
+            continue
+        config = run.session.retry(partial(run.session.get, f"{guest.path}/config"))
+        changes[guest] = _options_for_boot(item, has_delays=has_delays)
+        before = {key: str(config.get(key, "")) for key in changes[guest]}
+        node.boot_options[guest.sid] = before | node.boot_options.get(guest.sid, {})
+        node.ha_states[guest.sid] = states[guest.sid]
+        if _can_run_elsewhere(state, guest):
+            node.recoverable |= {guest.vmid}
+    run.save()
+    for guest, options in changes.items():
+        set_guest_options(run, guest, options)
+        set_ha_state(run, guest.sid, "ignored")
+        run.say(guest.label, f"is ignored by HA until {name} is in service again", "yellow")
+    _await_dropped(run, [guest for guest in managed if guest.sid in node.ha_states])
+
+
+def _options_for_boot(item: Shutdown, *, has_delays: bool) -> dict[str, str]:
+    """Return the options with which the node starts a guest as HA would: behind no other guest's startup delay."""
+    options = {}
+    if item.config is None or not item.config.onboot:
+        options["onboot"] = "1"
+    if has_delays and not item.servers:
+        options["startup"] = f"order=0,down={item.startup.down_s}" if item.startup.down_s else "order=0"
+    return options
+
+
+def _can_run_elsewhere(state: ClusterState, guest: Guest) -> bool:
+    """Return whether the guest would have its disks and devices on another node."""
+    config = state.config(guest.vmid)
+    if config is None or any(device.bound and device.mapping is None for device in config.devices):
+        return False
+    return all(state.replicas_of(guest) and config.replicates(disk) for disk in local_disks(config, state.storages))
+
+
+def _await_dropped(run: UpgradeRun, guests: Sequence[Guest]) -> None:
+    def are_dropped() -> bool:
+        return read.ha_manager(run.session).services.keys().isdisjoint(guest.sid for guest in guests)
+
+    clock, labels = run.session.clock, format_short_list([guest.label for guest in guests])
+    if not wait(are_dropped, clock, clock.monotonic() + _LET_GO_S, POLL, f"HA to ignore {labels}"):
+        raise TimedOut(f"The HA manager has not let go of {labels}. See the journal of pve-ha-crm on the HA master.")
+
+
+def _read_states(run: UpgradeRun) -> dict[str, str]:
+    """Return the requested state of each HA resource. ``enabled`` is another name of ``started``."""
+    rows = run.session.retry(partial(run.session.get, "/cluster/ha/resources")) or ()
+    return {row["sid"]: row.get("state", "started").replace("enabled", "started") for row in rows}
+
+
+def give_back(run: UpgradeRun, name: str, *, is_over: bool = True) -> None:
+    """Let HA manage those guests of the node again for which that is safe now. A state that a user has set stays.
+
+    :param is_over: whether this run has ended its work on the node. Until then, only guests that are down go back.
+    """
+    node = run.progress.nodes[name]
+    if not node.ha_states:
+        return
+    states = _read_states(run)
+    guests = {guest.sid: guest for guest in run.task.resources().guests}
+    for sid in sorted(node.ha_states):
+        if states.get(sid) == "ignored":
+            state = _safe_state(run, name, guests[sid], is_over=is_over) if sid in guests else ""
+            if not state:
+                continue
+            set_ha_state(run, sid, state)
+            run.say(guests[sid].label, f"is HA-managed again ({state})")
+        del node.ha_states[sid]
+        run.save()
+
+
+def _safe_state(run: UpgradeRun, name: str, guest: Guest, *, is_over: bool) -> str:
+    """Return the HA state that the guest can get now; empty if HA would do it harm."""
+    session, node = run.session, run.progress.nodes[name]
+    before = node.ha_states[guest.sid]
+    if_recoverable = before if guest.vmid in node.recoverable else ""
+    if not any(row.get("name") == guest.node and row.get("online") for row in session.get("/cluster/status")):
+        policy = parse_cluster_options(read.datacenter_options(session)).shutdown_policy
+        waits_for_node = node.restarted_at and policy not in _RECOVERING_POLICIES
+        return "" if waits_for_node else if_recoverable
+    guest = read.refreshed_guest(session, guest)
+    is_owed = any(debt.vmid == guest.vmid for debt in run.lease.record.stopped)
+    if not guest.running and not is_owed and halted_by(session, guest, [guest.node]):
+        return "stopped"
+    if not is_over:
+        return ""
+    if is_owed and not guest.running:
+        # After a plain reboot too, HA tries other nodes for a guest that does not start.
+        return if_recoverable if node.failure and node.restarted_at else ""
+    if is_owed and node.step is NodeStep.RESTART:
+        return ""
+    maintenance = parse_maintenance(session.get("/cluster/ha/status/manager_status"), guest.node)
+    return before if maintenance.in_service else ""
+
+
+@contextmanager
+def giving_back(run: UpgradeRun, names: Sequence[str], *, is_over: bool, after_s: float = 0) -> Iterator[None]:
+    """Call :func:`give_back` for the nodes while the block waits, from ``after_s`` seconds on."""
+    clock = run.session.clock
+    due_at = clock.monotonic() + after_s
+
+    def chore() -> None:
+        nonlocal due_at
+        if clock.monotonic() < due_at:
+            return
+        due_at = clock.monotonic() + POLL
+        for name in names:
+            with ignoring(ApiError):
+                give_back(run, name, is_over=is_over)
+
+    run.session.clock = ClockWithChore(clock, chore)
+    try:
+        yield
+    finally:
+        run.session.clock = clock
+
+
+def give_all_back(run: UpgradeRun, name: str) -> None:
+    """Give the guests of a node back that is in service. HA may need some rounds to notice that.
+
+    :raises TimedOut: HA still ignores one.
+    """
+
+    def are_back() -> bool:
+        give_back(run, name)
+        return not run.progress.nodes[name].ha_states
+
+    clock = run.session.clock
+    if not wait(are_back, clock, clock.monotonic() + _LET_GO_S, POLL, f"HA to list {name} as online"):
+        raise TimedOut(f"HA does not list {name} as online, so it would migrate its guests. See ha-manager status.")
