@@ -50,9 +50,7 @@ STEPS = {
         " offline, or it is live and its disks do not catch up, or other guests have died of such migrations."
         " ``follow`` cancels nothing, and only the run that started a disk move cancels it.",
         places=(
-            "execution/move/follow.py:_cancel_for_danger cancel",
-            "execution/move/follow.py:_cancel_for_mirror cancel",
-            "execution/move/follow.py:_cancel_for_pause cancel",
+            "execution/move/follow.py:_cancel cancel",
             "execution/move/outcome.py:_cancel_and_wait cancel",
             "execution/storage/move_disk.py:_cancel cancel",
         ),

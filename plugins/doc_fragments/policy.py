@@ -39,6 +39,7 @@ options:
         keeps running on its node. By default, or with V(0), there is no limit.
       - Drains, upgrades and migrations of several guests try such a VM once more, with no other migration on its link.
       - A VM whose own C(migrate_downtime) is longer is refused before the start (finding C(pause-above-limit)).
+      - It only limits the pause that QEMU reports. With local or replicated disks, a VM is paused for seconds more.
       - This is a best effort. If the migration ends before it is cancelled, a warning reports the longer pause.
       - For HA-managed guests, it needs C(Sys.Modify) on C(/nodes/{node}).
     type: str

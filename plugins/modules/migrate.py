@@ -49,7 +49,7 @@ options:
       - ID (VMID) of the guest, or its name if that is unique in the cluster.
       - V(100-105), V(web*), V(tags=web) and V(all) select several.
         See R(Input, ansible_collections.pve.mobility.docsite.input).
-      - With several guests, RV(guests) has the result for each, and one that fails does not stop the others.
+      - With several guests, RV(guests) has the result for each. Only three equal failures stop the others.
     type: list
     aliases: [guests]
     elements: str
@@ -230,6 +230,12 @@ downtime_ms:
   returned: success
   type: int
   sample: 64
+mirrored:
+  description: Whether local or replicated disks were mirrored. The VM was then paused for seconds
+    beyond RV(downtime_ms).
+  returned: success
+  type: bool
+  version_added: 1.6.0
 boot_s:
   description:
     - Seconds from the start of a guest that has restarted until it passed its health check, or its guest agent

@@ -12,6 +12,7 @@ from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible_collections.pve.mobility.plugins.module_utils import surface
 from ansible_collections.pve.mobility.plugins.module_utils.checks.judge import judge_scope
 from ansible_collections.pve.mobility.plugins.module_utils.checks.scope import Scope
+from ansible_collections.pve.mobility.plugins.module_utils.common.errors import Bug
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot import reader
 from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.read import read_zfs
 from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import deserialize_snapshot
@@ -57,7 +58,7 @@ def task(lab, name, *, features=(), shells=True, check=False, **options):
         result = surface.run_module_work(
             module.SPEC, module.work, checked.validated_parameters, check=check, report=SILENT
         )
-    assert result.get("failure", {}).get("kind") != "bug", result["exception"]
+    assert result.get("failure", {}).get("kind") != Bug.kind, result["exception"]
     return result | {"sent": session.sent}
 
 

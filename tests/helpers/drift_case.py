@@ -28,7 +28,7 @@ class Loader(yaml.SafeLoader):
 Loader.add_constructor("!unsafe", Loader.construct_scalar)
 
 
-def run(lab, name, *, check=False, step=lambda: None, shell=True, confirm=None, **options):
+def run(lab, name, *, check=False, step=lambda: None, shell=True, confirm=None, report=SILENT, **options):
     module = importlib.import_module(f"{MODULES}.{name}")
     checked = ArgumentSpecValidator(module.SPEC).validate({**ACCESS, "api_host": list(lab.cluster.nodes), **options})
     assert not checked.error_messages
@@ -39,7 +39,7 @@ def run(lab, name, *, check=False, step=lambda: None, shell=True, confirm=None, 
         return module.work(call) if confirm is None else module.work(call, confirm=confirm)
 
     with connected(lab, step):
-        return run_module_work(module.SPEC, work, checked.validated_parameters, check=check, report=SILENT)
+        return run_module_work(module.SPEC, work, checked.validated_parameters, check=check, report=report)
 
 
 def exported(lab):

@@ -52,6 +52,7 @@ class Progress:
 
     :ivar carried: the bytes that all phases have copied so far.
     :ivar downtime_ms: pause of a live migration, when it is over.
+    :ivar mirrored: whether local disks were mirrored. The VM then stays paused until the mirrors have ended.
     :ivar target: the node that the log names.
     :ivar memory: bytes of memory in use, 0 when that is not known. The log counts all of the guest's memory, but only
         what is in use is sent.
@@ -66,6 +67,7 @@ class Progress:
     total: int = 0
     rate: float = 0.0
     downtime_ms: int | None = None
+    mirrored: bool = False
     target: str | None = None
     memory: int = 0
     allowed_pause_ms: int | None = None
@@ -153,6 +155,7 @@ class Progress:
     def _parse_line(self, line: str) -> bool:
         """Update the progress from one line of the log, and return whether the line states the rate."""
         text = strip_timestamp(line)
+        self.mirrored |= text == "starting storage migration"
         if match := _MIRROR.match(text):
             return self._note_mirror(match)
         if match := _CONVERT.match(text):

@@ -13,20 +13,10 @@ from ..model.replication.jobs import ReplicationJob
 from ..model.replication.replica_failure import JobFailure, explain_failure
 from .errors import ApiError
 from .session import Session
-from .tasks import explain_exit_code
+from .tasks import explain_error
 
 MOST_LINES = 500
 _LINE = re.compile(r"^\S+ \S+ \d+-\d+: (?:\(\S+\) )?(.*)$", re.DOTALL)
-_TROUBLE = re.compile(
-    r"error|fail|cannot|could not|unable|refused|denied|timed out|no route|no such|no common|busy"
-    r"|out of space|modified",
-    re.IGNORECASE,
-)
-_STEP = re.compile(
-    r"(?:start|end) replication|(?:guest|volumes) => |(?:freeze|thaw) guest|create snapshot|using (?:in)?secure trans"
-    r"|(?:full|incremental) sync |delete (?:previous|stale) replication snapshot '|start job removal"
-)
-"""The lines that each run writes, whatever fails."""
 _SSH_FAILED = re.compile(r"command '(?:/usr/bin/)?ssh .*' failed: exit code 255")
 _SENDING = re.compile(r"(?:full|incremental) sync '(\S+)'")
 
@@ -54,11 +44,8 @@ def log_lines(rows: Iterable[Mapping[str, Any]]) -> list[str]:
 def cause_in_log(job: ReplicationJob, log: Iterable[str]) -> str:
     """Return why the last run failed. The job's error is often only a command and its exit code."""
     lines = list(log)
-    said = [line for line in lines if not _STEP.match(line)]
     error = " ".join((job.error or "no reason given").split())
-    cause = explain_exit_code(error, said)
-    if cause == error and "command '" in error:
-        cause = next((line for line in reversed(said) if _TROUBLE.search(line)), error)
+    cause = explain_error(error, lines)
     if cause == error and _SSH_FAILED.search(error):
         cause = f"{job.target} is unreachable by SSH from {job.source}"
     sent = [match[1] for match in map(_SENDING.match, lines) if match]

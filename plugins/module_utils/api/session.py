@@ -79,6 +79,7 @@ class Session:
         self._summaries: dict[str, str] = {}
         self._answered = False
         self._answered_at = 0.0
+        self._has_reached_api = False
         self._transports: dict[str, Transport] = {}
         self._kept: dict[tuple[Any, ...], tuple[float, Any]] = {}
         self._current = 0
@@ -232,6 +233,8 @@ class Session:
         if answer.status >= 400:
             raise _error_for_answer(answer, method, path, host)
         if "data" not in answer.body:
+            if self._has_reached_api:
+                raise NoHttpAnswer("its answer is not from the Proxmox VE API", sent=True)
             raise not_proxmox_error(host)
         if method == "GET" and (wrong := describe_defect(path, answer.body["data"])):
             raise Unsupported(
@@ -239,6 +242,7 @@ class Session:
                 " of it."
             )
         self._answered_at = self.clock.monotonic()
+        self._has_reached_api = True
         return response_data(answer.body)
 
     def _request_as_known_user(self, host: str, method: str, path: str, params: dict[str, Any]) -> Answer:

@@ -126,76 +126,65 @@ def strip_timestamp(line: str) -> str:
     return _STAMP.sub("", line).strip()
 
 
-_DURATION = re.compile(r"^(?:ERROR: )?migration (?:aborted|problems) \(duration [\d:]+\): ")
+_ERROR = re.compile(r"ERROR: (?:migration (?:aborted|problems) \(duration [\d:]+\): )?(.*)")
 _GENERAL = re.compile(
-    r"^(?:ERROR: )?(?:migration (?:aborted|problems|finished with problems)"
-    r"|Problem found while scanning volumes - can't migrate (?:VM|CT)"
-    r"|can't migrate CT - check log|online migrate failure - aborting$|aborting phase |writing to tunnel failed"
-    r"|tar: Exiting|#)",
-    re.IGNORECASE,
+    r"^migration (?:aborted|problems|finished with problems.*)$|^online migrate failure - aborting$|^.* - check log$"
+    r"|(?:remote command failed with|command '.*' failed:) (?:exit code|got signal) \d+$"
 )
-_TROUBLE = (
-    r"fail|error|can't|cannot|could not|unable|refus|too old|does not exist|not available|already running"
-    r"|not found in archive|wrote only"
-)
-_CAUSES = (
-    re.compile(r"^can't (?:migrate|live migrate) local .*"),
-    re.compile(rf"^\[\S+\] .*(?:{_TROUBLE}).*", re.IGNORECASE),
-    re.compile(r"^(?:could not get|migration status error:) .*"),
-    re.compile(r"^ERROR: .*"),
-    re.compile(rf"^(?!command ').*(?:{_TROUBLE}).*", re.IGNORECASE),
-)
-_EXIT_CODE = re.compile(r"(?:remote command failed with|command '.*' failed:) (?:exit code|got signal) \d+$")
+"""The part of an error that only refers to the lines before it."""
 _NO_CAUSE = re.compile(
-    r"command '|send/receive failed|failed to read from stream|broken pipe|signal received|locale|^WARN|^rsync error"
-    r"|importing with a different name|conntrack|[Ll]ogical volume .* (?:created|removed)|records (?:in|out)$",
+    r"command '|send/receive failed|failed to read from stream|': broken pipe|signal received|locale|^WARN|^rsync error"
+    r"|importing with a different name|conntrack|logical volume .* (?:created|removed)|writing to tunnel failed"
+    r"|^tar: Exiting|old backup job",
     re.IGNORECASE,
 )
 """Log lines that are no cause: consequences of a failure at the other end of a pipe, and harmless lines."""
-_COMPLAINT = re.compile(rf"{_TROUBLE}|\b(?:no|not|denied|exists|exceeded|insufficient|invalid|timed out|busy)\b", re.I)
-_STEP = re.compile(
-    r"\d|(?:copying|starting|found|full|incremental|send from|total|TIME|using|create|allocated|transferred|Formatting"
-    r"|successfully|replicating|start|end|delete|shutdown|Use of|task started)\b|volume '\S+' is"
+_PROGRESS = re.compile(
+    r"[\d#]|volume '\S+' is|(?:guest|volumes) =>|\(\w+\) \S+ delete|all '\w+' jobs"
+    r"|tunnel: (?:[<>-]|accept|request|done)"
+    r"|(?:\S+: )?(?:copying|starting|found|full|incremental|send from|total|TIME|using|create|allocated|transferred"
+    r"|Formatting|successfully|replicating|start|end|delete|shutdown|[Uu]se|task started|set|ssh tunnel|switching"
+    r"|stopping|[Rr]emoving|Requesting|drive mirror|Cancelling|Complet\w+|Done|mirror-job|freeze|thaw|xbzrle|average"
+    r"|auto-increased|Creating|Filesystem UUID|Superblock"
+    r"|migration (?:active|cachesize|downtime|speed|(?:status: )?completed))\b"
 )
-"""Lines that report progress."""
+_STOPPED = re.compile("interrupted by signal|received interrupt")
 
 
 def failure_cause(lines: list[str], exitstatus: str | None) -> str:
-    """Return the cause of a task's failure: the specific line rather than ``migration aborted``.
+    """Return the first error of a task, with the last lines before it that are not progress.
 
     :param lines: the whole log.
-    :param exitstatus: the exit status of the task, which is used if the log does not say more.
+    :param exitstatus: the exit status of the task, which is its error if the log has none.
     """
     if exitstatus == "unexpected status":
         return "the task was killed, or its node rebooted (unexpected status)"
-    texts = [_DURATION.sub("ERROR: ", strip_timestamp(line)) for line in lines if not _FINAL.match(line)]
-    for pattern in _CAUSES:
-        for number, text in enumerate(texts):
-            if pattern.match(text) and not _GENERAL.match(text):
-                if _EXIT_CODE.search(text):
-                    return explain_exit_code(text.removeprefix("ERROR: "), texts[:number])
-                if pattern is _CAUSES[-1] and _EXIT_CODE.search(exitstatus or "") and _NO_CAUSE.search(text):
-                    continue
-                reasons = []
-                if text.endswith(":"):
-                    reasons = [item.removeprefix("- ") for item in texts[number + 1 :] if item.startswith("- ")]
-                cause = f"{text.removeprefix('ERROR: ')} {'; '.join(reasons)}"
-                return " ".join(cause.split())
-    return explain_exit_code(" ".join((exitstatus or "no reason given").split()), texts)
+    texts = [strip_timestamp(line) for line in lines if not _FINAL.match(line)]
+    for number, text in enumerate(texts):
+        if (error := _ERROR.match(text)) and not error[1].startswith("writing to tunnel failed"):
+            return explain_error(error[1], texts[:number])
+    return explain_error(exitstatus or "no reason given", texts)
 
 
-def explain_exit_code(error: str, before: list[str]) -> str:
-    """Return the error with a command and its exit code replaced by what it printed, if anything.
+def explain_error(error: str, before: list[str]) -> str:
+    """Return an error with the last lines that are not progress. They replace a command and its exit code.
 
     :param before: the log up to the error.
     """
-    command = _EXIT_CODE.search(error)
-    said = [text for text in before[-20:] if text and not _NO_CAUSE.search(text) and not _GENERAL.match(text)]
-    complaints = [text for text in said if _COMPLAINT.search(text) and not _STEP.match(text)]
-    last = [text for text in said[-1:] if not _STEP.match(text)]
-    if command is None or not (complaints or last):
+    error = " ".join(error.split())
+    texts = dict.fromkeys(" ".join(text.split()).removeprefix("- ") for text in before[-20:])
+    notable = [text for text in texts if not (text in error or _NO_CAUSE.search(text) or _PROGRESS.match(text))]
+    said = "; ".join(notable[-4:]).replace(":; ", ": ")
+    if not said:
         return error
-    return error[: command.start()] + "; ".join(list(dict.fromkeys(complaints or last))[-3:])
+    if general := _GENERAL.search(error):
+        return error[: general.start()] + said
+    return f"{error} (log: {said})"
+
+
+def was_stopped(lines: list[str]) -> bool:
+    """Return whether a task was told to stop, according to its log."""
+    return any(map(_STOPPED.search, lines))
 
 
 def tail(lines: list[str], count: int = 10) -> list[str]:

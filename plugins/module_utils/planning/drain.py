@@ -109,15 +109,7 @@ def _plan_and_judge(state: ClusterState, node: str, policy: Policy) -> JudgedPla
     placing.place()
     choose_stayers(placing)
     budgets = budgets_of(state.guests, policy.max_down)
-    least_downtime = policy.pinned is Pinned.AUTO
-    timed = schedule_moves(
-        placing.placed.values(),
-        rates,
-        policy.limits,
-        budgets=budgets,
-        homes=Homes(options.homes),
-        least_downtime=least_downtime,
-    )
+    timed = schedule_moves(placing.placed.values(), rates, policy.limits, budgets=budgets, homes=Homes(options.homes))
     if not timed.moves:
         # Nothing is sent.
         cluster_findings = [item for item in cluster_findings if not item.id.startswith("network-")]

@@ -234,3 +234,33 @@ class WorkGroup(Generic[Key, Item]):
 
     def rows(self) -> list[Row]:
         return [row for item in self.items.values() for row in item.rows()]
+
+
+@dataclass(slots=True)
+class WorkQueue(Generic[Key, Item]):
+    """Starts pieces of work in their order, and runs each to its end; see :class:`Work`.
+
+    :ivar on_end: the function that gets the key of a piece that has ended, and its error.
+    :ivar may_start: the function that says whether the next piece may join those in ``group``.
+    :ivar rows: the function that returns the rows of progress.
+    """
+
+    group: WorkGroup[Key, Item]
+    waiting: dict[Key, Item]
+    on_end: Callable[[Key, MobilityError | None], None] = lambda _key, _error: None
+    may_start: Callable[[], bool] = lambda: True
+    rows: Callable[[], Iterable[Row]] = tuple
+
+    @property
+    def over(self) -> bool:
+        return not self.waiting and not self.group.items
+
+    def poll(self) -> None:
+        for key, _item, error in self.group.poll():
+            self.on_end(key, error)
+        while self.waiting and self.may_start():
+            key = next(iter(self.waiting))
+            self.group.add(key, self.waiting.pop(key))
+
+    def pause(self) -> float:
+        return self.group.pause(AGAIN)

@@ -11,6 +11,8 @@ from ..common.quantity import format_duration
 
 Row = Mapping[str, Any]
 """How far a guest is: ``vmid``, ``name``, ``state``, and what ``plugin_utils/terminal/progress.py`` shows."""
+PLUS_DISKS = " plus seconds to switch local disks"
+"""What the pause that QEMU reports leaves out."""
 
 
 def label_of(row: Row) -> str:
@@ -24,7 +26,7 @@ def format_downtime(row: Row) -> str:
         return ""
     if row.get("type") == "lxc" or row.get("mode") == "restart":
         return f", down for {format_duration(downtime_ms / 1000)}"
-    return f", paused for {downtime_ms} ms"
+    return f", paused for {downtime_ms} ms{PLUS_DISKS if row.get('mirrored') else ''}"
 
 
 def format_throttling(row: Row) -> str:

@@ -16,7 +16,7 @@ from ...module_utils.api.upid import Upid
 from ...module_utils.common.grouped import group_by_key
 from ...module_utils.common.quantity import format_count, format_duration, format_short_list
 from ...module_utils.model.records.record import format_utc
-from ...module_utils.work.report import label_of
+from ...module_utils.work.report import PLUS_DISKS, label_of
 from ..terminal.progress import size
 from ..terminal.summary import summary_lines
 from . import page
@@ -298,12 +298,13 @@ def _guests(moves: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:
     found: dict[int, dict[str, Any]] = {}
     for move in moves:
         fresh = {"vmid": move["vmid"], "name": move["name"], "way": [move["source"]], "moves": 0, "bytes": 0}
-        row = found.setdefault(move["vmid"], {**fresh, "type": move.get("type"), "pause": None})
+        row = found.setdefault(move["vmid"], {**fresh, "type": move.get("type"), "pause": None, "mirrored": False})
         if move["state"] not in MADE:
             continue
         row["way"].append(move["target"])
         row["moves"] += move["state"] == "moved"
         row["bytes"] += move.get("bytes") or 0
+        row["mirrored"] |= move.get("mirrored", False)
         pause = move.get("downtime_ms")
         if pause is not None:
             row["pause"] = max(pause, row["pause"] or 0)
@@ -333,10 +334,13 @@ def headline(report: Mapping[str, Any]) -> str:
         done = "Only guests migrated"
     moves = f"{format_count(totals['moves'], 'migration')}, {size(totals['bytes'])}"
     text = f"{done} in {format_duration(totals['seconds'])}: {moves}" if totals["seconds"] else done
+    if later := sum(move["state"] == "maintenance" for row in report["nodes"] for move in row["moves"]):
+        text += f", and {format_count(later, 'migration')} left to HA maintenance mode"
     if totals["rebooted"]:
         text += f", {format_count(totals['rebooted'], 'reboot')}"
     if totals["downtime_ms"]:
         text += f", longest pause of a running VM {totals['downtime_ms']} ms"
+        text += PLUS_DISKS if any(guest["mirrored"] for guest in report["guests"]) else ""
     if rest := [row for row in report["nodes"] if row["state"] != "done" and row["title"] != row["name"]]:
         text += ", but not all guests migrated" + ("" if any("renewing " in row["name"] for row in rest) else " back")
     return f"{text}."

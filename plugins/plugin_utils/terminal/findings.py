@@ -15,8 +15,7 @@ from ...module_utils.common.quantity import format_count, format_short_list
 from . import node_failures
 from .columns import fit, table_row, wrapped
 from .guests import guest_lines
-from .plan import about
-from .progress import size
+from .progress import about, size
 
 ROWS = {"block": 10, "warn": 3, "info": 3}
 """Findings of one kind that are shown in full. The others are named, and are in the result and the report."""

@@ -25,7 +25,7 @@ from ...module_utils.planning.upgrade.renewal import OLD_QEMU
 from .columns import WIDTH, table
 from .guests import guest_lines
 from .outlook import outlook_lines
-from .progress import size
+from .progress import about, size
 from .software import software_lines
 from .ways import guest_label, ha_lines, is_noteworthy, pending_lines, price_of
 
@@ -51,12 +51,6 @@ def figures(plan: Mapping[str, Any]) -> str:
     """``212 migrations, 318 GiB (without replicas 11.4 TiB), about 1 h 50 min``."""
     time = about(plan["seconds"], plan)
     return f"{format_count(len(plan['moves']), 'migration')}, {_sent(plan, plan['bytes'])}, {time}"
-
-
-def about(seconds: float, estimate: Mapping[str, Any]) -> str:
-    """Return an estimated time, with the speed behind it unless earlier migrations have shown that speed."""
-    is_assumed = estimate.get("bytes") and estimate.get("rate") and not estimate.get("observed")
-    return f"about {format_duration(seconds)}" + (f" at an assumed {size(estimate['rate'])}/s" if is_assumed else "")
 
 
 def interruptions(plan: Mapping[str, Any]) -> str:

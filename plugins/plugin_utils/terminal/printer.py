@@ -21,6 +21,7 @@ from ansible.utils.display import Display
 from ...module_utils.api.clock import Clock
 from ...module_utils.checks.restarts import HA_LIMIT
 from ...module_utils.checks.zfs import SNAPSHOTS_UNKNOWN
+from ...module_utils.common.failures import cause, general_cause
 from ...module_utils.common.grouped import group_by_key
 from ...module_utils.common.ignoring import log_ignored
 from ...module_utils.common.quantity import and_more, format_short_list, singular_or_plural
@@ -66,6 +67,7 @@ class Terminal(Report):
         self._warned: set[str] = set()
         self._told_ha_limit = False
         self._said: dict[Any, tuple[str, float]] = {}
+        self._errors: dict[str, Row] = {}
 
     def say(self, text: str, colour: str | None = None) -> None:
         self.speaking = True
@@ -120,11 +122,21 @@ class Terminal(Report):
                 continue
             key = (row["vmid"], row.get("disk"))
             text, said_at = self._said.setdefault(key, ("", now))
-            new = line(row)
+            new = line(self._with_error_once(row))
             step = row["state"] not in ("running", "total") or row.get("doing")
             if new != text and (step or now - said_at >= EVERY):
                 self._said[key] = (new, now)
                 self.say(new, _COLOURS.get(row["state"]))
+
+    def _with_error_once(self, row: Row) -> Row:
+        """Return the row with a reference in place of a task's error that an earlier line has."""
+        message = row.get("msg", "")
+        if row["state"] != "missed" and cause(message) == message.rstrip("."):
+            return row
+        first = self._errors.setdefault(general_cause(message), row)
+        if first == row:
+            return row
+        return {**row, "msg": message.replace(cause(message), f"the same error as for {label_of(first)}")}
 
 
 @contextmanager

@@ -9,6 +9,7 @@ from typing import Any
 
 from ...module_utils.common.quantity import format_count, format_duration
 from ...module_utils.work.report import format_downtime, format_throttling, label_of
+from .ways import rounded
 
 _UNITS = ("B", "KiB", "MiB", "GiB", "TiB", "PiB")
 
@@ -27,6 +28,9 @@ def line(row: Mapping[str, Any]) -> str:
     if row.get("doing"):
         return f"  {label}{what}  {row['doing']} …"
     head = f"  {label}{what}  {row['source']} → {row['target']}"
+    if state == "planned":
+        down = f"down for about {rounded(row['downtime_s'])}" if row["downtime_s"] else "no shutdown"
+        return f"{head}  {size(row['bytes'])}, {about(row['seconds'], row)}, {down}"
     if state == "done":
         paused = format_downtime(row) + format_throttling(row)
         took = row.get("duration_s") or row.get("elapsed_s")
@@ -92,6 +96,12 @@ def _not_catching_up(values: Mapping[str, Any]) -> str:
     disks = ", ".join(values["lagging_disks"])
     sent = f"{size(values['done_bytes'])} sent at {size(values['rate_bytes_s'])}/s"
     return f"the copy of {disks} does not catch up with the VM's writes: {sent}"
+
+
+def about(seconds: float, estimate: Mapping[str, Any]) -> str:
+    """Return an estimated time, with the speed behind it unless earlier migrations have shown that speed."""
+    is_assumed = estimate.get("bytes") and estimate.get("rate") and not estimate.get("observed")
+    return f"about {format_duration(seconds)}" + (f" at an assumed {size(estimate['rate'])}/s" if is_assumed else "")
 
 
 def amount(done: float, total: float) -> str:

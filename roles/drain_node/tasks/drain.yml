@@ -125,3 +125,7 @@
   when:
     - drain_node_require_empty | bool
     - not ansible_check_mode
+
+- name: Add what maintenance mode has migrated
+  ansible.builtin.include_tasks: count.yml
+  when: drain_node_switched is not skipped and not ansible_check_mode

@@ -120,3 +120,7 @@
   when: drain_node_state == 'returned'
   vars:
     drain_node_away: "{{ drain_node_result.left | default([]) }}"
+
+- name: Add what maintenance mode has migrated
+  ansible.builtin.include_tasks: count.yml
+  when: drain_node_switched is not skipped and not ansible_check_mode

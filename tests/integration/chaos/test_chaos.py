@@ -66,6 +66,7 @@ FOUND_WITH_OTHERS = {
     8909410: "the judge let a guest count against an empty node that HA had given up, and that the result named",
 }
 FOUND = {
+    706949609: "migrate crashed when a proxy answered one request with a page",
     127: "no word about containers that were off when the cluster ceased to answer",
     139: "of several moves one was not started, and the error said that nothing was changed",
     468: "guests that a failed drain had moved were forgotten by the next one, and did not return",

@@ -9,6 +9,7 @@ import random
 import sys
 from collections import Counter
 
+from ansible_collections.pve.mobility.plugins.module_utils.common.errors import Bug
 from ansible_collections.pve.mobility.plugins.module_utils.planning.access import AccessScope, least_grants
 from tests.helpers.as_user import ACCOUNT, call, grant
 from tests.helpers.client import Lab
@@ -94,7 +95,7 @@ def _run(lab, module, options, auth):
     before = _facts(lab)
     with scratch():
         outcome = call(lab, module, options, auth)
-    assert "exception" not in outcome.result or outcome.result["failure"]["kind"] != "bug", outcome.said
+    assert outcome.result.get("failure", {}).get("kind") != Bug.kind, outcome.said
     return outcome, before - _facts(lab)
 
 

@@ -44,7 +44,14 @@ def log(name: str) -> list[str]:
             "migration problems",
             ("online migrate failure - block job (mirror) error: mirror-scsi0: Input/output error (io-status: ok)"),
         ),
-        ("offline-migrate-to-shared", "migration aborted", "Can't connect to destination address using public key"),
+        (
+            "offline-migrate-to-shared",
+            "migration aborted",
+            (
+                "Can't connect to destination address using public key"
+                " (log: ssh: connect to host 10.99.0.13 port 22: No route to host)"
+            ),
+        ),
         (
             "migrate-no-ip-in-network",
             "command '/usr/bin/ssh …' failed: exit code 255",
@@ -71,7 +78,7 @@ def test_a_failure_at_the_target_names_what_the_target_said() -> None:
         "2026-11-23 04:04:44 ERROR: migration finished with problems (duration 00:00:02)",
         "TASK ERROR: migration problems",
     ]
-    assert tasks.failure_cause(lines, "migration problems") == "[pve2] VM 110 already running"
+    assert tasks.failure_cause(lines, "migration problems") == "online migrate failure - [pve2] VM 110 already running"
 
 
 def test_a_migration_that_aborts_names_what_it_met() -> None:

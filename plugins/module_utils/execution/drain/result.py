@@ -11,11 +11,12 @@ from typing import Any
 
 from ...api.session import Session
 from ...common.codec import serialize
+from ...common.failures import cause
 from ...common.quantity import format_count, format_duration, format_short_list
 from ...model.verdicts.final_state import casualties_of
 from ...planning.guest_actions import guest_actions_of_step, guest_rows
 from ...planning.placement.plan import Move, Plan, Step, parse_plan
-from ...planning.placement.progress import DONE, FAILED, MAINTENANCE, SYNCING, cause
+from ...planning.placement.progress import DONE, FAILED, MAINTENANCE, SYNCING
 from ...planning.placement.refusal import plan_refusal_message
 from ...planning.placement.verdict import DrainVerdict
 from ...work.report import Report, Row, label_of
@@ -132,6 +133,8 @@ def closing_line(result: Mapping[str, Any]) -> str:
     running = [label_of(row) for row in result["left"] if row["vmid"] in result["running"]]
     if result["maintenance"] and set(result["running"]) <= set(result["maintenance"]):
         left = format_count(len(result["maintenance"]), "guest")
+        if not result["summary"]["moved"]:
+            return f"{result['node']}: HA maintenance mode is to migrate {left}"
         return f"{result['node']}: {moved} {took}, and {left} left to HA maintenance mode"
     if result["empty"] is None:
         state = "may still run guests that this account cannot see"

@@ -168,7 +168,7 @@ def _show_plan(work: ApplyRun, steps: Sequence[ApplyStep], plan: str) -> dict[st
 
 def _show_step(work: ApplyRun, step: ApplyStep) -> None:
     notes = {
-        PLANNED: _format_effort(step.bytes, step.seconds),
+        PLANNED: _format_effort(step.bytes, step.seconds, step.downtime_s),
         NOT_ALLOWED: f"  (needs allow={','.join(step.as_dict()['needs'])})",
         IMPOSSIBLE: f"  ({step.why})",
     }
@@ -179,13 +179,15 @@ def _show_step(work: ApplyRun, step: ApplyStep) -> None:
             work.say(f"      Warning: {warning}", "yellow")
 
 
-def _format_effort(bytes: int, duration_s: float) -> str:
-    """Return a suffix with the bytes to copy and the duration; empty if both are negligible."""
+def _format_effort(bytes: int, duration_s: float, downtime_s: float = 0.0) -> str:
+    """Return a suffix with the bytes to copy, the duration and the downtime; empty if all are negligible."""
     parts = []
     if bytes:
         parts.append(f"about {format_size(bytes)} to copy")
     if duration_s >= 1:
         parts.append(f"about {format_duration(duration_s)}")
+    if downtime_s:
+        parts.append(f"down for about {format_duration(downtime_s)}")
     return f": {', '.join(parts)}" if parts else ""
 
 

@@ -20,6 +20,7 @@ from ...model.storage.zfs_storage import ZfsDefinition
 from ...model.zfs.zfs_space import SpaceNeed
 from ...planning.drift.found import STORAGES, FoundCluster
 from ...planning.drift.storages import GuestOnStorage, future_row, guests_leaving_storage, unread_guests
+from ...planning.placement.cost import cost_of_copy
 from ..changes import warnings_of
 from ..storage import zfs_storage
 from .debts import pause_flag
@@ -28,9 +29,6 @@ from .read import read_found_cluster
 from .references import reference_steps
 from .run import MOVES, REMOVALS, STOPS, ApplyRun, ApplyStep
 
-COPY_RATE = 200e6
-"""Bytes a second that the estimate assumes for a copy between pools."""
-RESTART_S = 30.0
 _HANDLED = (SAME.id, SNAPSHOTS_STAY.id, REPLICA_LOST.id)
 """Findings of ``move_disk`` that these steps take care of."""
 
@@ -114,6 +112,7 @@ class StorageRemovalSteps:
             facts=facts,
             why=_reason_disks_cannot_move(run.seen.found, item, target),
             bytes=item.bytes,
+            moves_disks=True,
         )
         if not step.why:
             planned = target if item.target in self.defined else None
@@ -123,7 +122,9 @@ class StorageRemovalSteps:
                 self._reserve_space(step, decision.moves)
         step.what = _describe_departure(departure)
         step.needs = _required_allowances(departure)
-        step.seconds = item.bytes / COPY_RATE + (RESTART_S if departure.stops else 0.0)
+        cost = cost_of_copy(item.bytes, item.bytes if departure.stops else None, int(run.options.get("bwlimit") or 0))
+        step.seconds = cost.seconds
+        step.downtime_s = cost.downtime_s
         self.by_guest.setdefault(item.guest.vmid, []).append(step)
         return step
 

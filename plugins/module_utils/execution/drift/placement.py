@@ -34,6 +34,7 @@ from ..locate import read_resources
 from ..move.policy import WHOLE, resolve_placement
 from ..rights import read_rights, require_privileges
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
+from ..snapshot.link_speeds import with_link_speeds
 from .run import MOVES, STOPS, ApplyRun, ApplyStep, impossible_step
 
 
@@ -153,6 +154,7 @@ def _move_step(run: ApplyRun, plan: Plan) -> ApplyStep:
         ],
         bytes=sum(move.bytes for move in plan.moves),
         seconds=plan.seconds,
+        downtime_s=sum(move.downtime for move in plan.moves),
     )
     run.rehearse(
         step, lambda: require_privileges(read_rights(run.session), ["drain"], "to migrate guests", vmid=_targets(plan))
@@ -163,6 +165,7 @@ def _move_step(run: ApplyRun, plan: Plan) -> ApplyStep:
 def _snapshot(run: ApplyRun) -> ClusterState:
     """Read the cluster, with the nodes that were emptied for maintenance closed to guests."""
     state = collect_snapshot(run.session, SnapshotParts(EVERYTHING | {"history"}))
+    state = with_link_speeds(run.session, state)
     resting = run.seen.found.resting
     nodes = (replace(node, cordon=node.cordon or "drain") if node.name in resting else node for node in state.nodes)
     return replace(state, nodes=tuple(nodes))

@@ -12,6 +12,7 @@ from typing import Any, TypeVar
 from ...api.errors import Blocked, Invalid, MobilityError, TransientError
 from ...api.session import Session
 from ...checks.disks import SNAPSHOTS_STAY
+from ...common.failures import GIVEN_UP, general_cause, keeps_failing
 from ...common.ignoring import ignoring
 from ...common.spelling import suggest_name
 from ...inputs.values import names_in
@@ -55,6 +56,7 @@ class ApplyStep:
     :ivar after: the steps without which this one is not taken.
     :ivar bytes: an estimate of the bytes that the step copies.
     :ivar seconds: an estimate of how long the step takes.
+    :ivar downtime_s: an estimate of how long its guests are down in total.
     :ivar replicas: the number of replicas that the step removes.
     """
 
@@ -68,6 +70,8 @@ class ApplyStep:
     warnings: list[str] = field(default_factory=list, kw_only=True)
     bytes: int = field(default=0, kw_only=True)
     seconds: float = field(default=0.0, kw_only=True)
+    downtime_s: float = field(default=0.0, kw_only=True)
+    moves_disks: bool = field(default=False, kw_only=True)
     replicas: int = field(default=0, kw_only=True)
     state: str = field(default=PLANNED, kw_only=True)
 
@@ -126,6 +130,7 @@ class ApplyRun(Report):
     warnings: list[str] = field(default_factory=list)
     lease: Lease | None = None
     moved: dict[int, GuestStart] = field(default_factory=dict)
+    _failed_moves: list[str] = field(default_factory=list)
 
     @property
     def proofs(self) -> Proofs:
@@ -160,9 +165,12 @@ class ApplyRun(Report):
             return None
 
     def take(self, step: ApplyStep) -> None:
-        """Carry out a planned step, and set its state. A failure only stops the steps that depend on it."""
+        """Carry out a planned step, and set its state. One failure only stops the steps that depend on it."""
         if step.unmet_dependency is not None:
             step.state, step.why = IMPOSSIBLE, f"It needs a step that was not done: {step.unmet_dependency.what}."
+            return
+        if step.moves_disks and keeps_failing(self._failed_moves):
+            step.state, step.why = IMPOSSIBLE, f"It was not tried: {GIVEN_UP}."
             return
         self.say(step.what)
         try:
@@ -171,7 +179,10 @@ class ApplyRun(Report):
             raise
         except MobilityError as error:
             step.state, step.why = FAILED, error.message
-            self.say(f"  {error.message}", "red")
+            is_repeated = general_cause(step.why) in map(general_cause, self._failed_moves)
+            self.say("  It has failed with the same error." if is_repeated else f"  {step.why}", "red")
+            if step.moves_disks and not error.is_refusal:
+                self._failed_moves.append(step.why)
             return
         step.state = DONE
         if isinstance(result, Mapping):

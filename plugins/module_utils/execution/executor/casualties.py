@@ -8,17 +8,19 @@ second VM that dies ends all live moves. Both follow from the journal, and so ho
 
 from __future__ import annotations
 
+from collections import ChainMap
 from dataclasses import dataclass, field
 
-from ...api.errors import ApiError
+from ...api.errors import ApiError, MobilityError, TaskFailed
 from ...checks.condition import MOST_DEATHS, live_moves_kill_finding
 from ...checks.finding import Finding
+from ...common.failures import GIVEN_UP, keeps_failing
 from ...common.grouped import group_by_key
 from ...common.ignoring import ignoring
 from ...model.cluster.condition import Condition
 from ...model.moves.move import Mode
 from ...model.verdicts.final_state import End
-from ...planning.placement.progress import DrainMove
+from ...planning.placement.progress import FAILED, DrainMove
 from ..guest.closing import take_closing_look
 from ..guest.restarts import find_restarted_vms
 from ..locate import LIST_LAG_S
@@ -42,12 +44,26 @@ class Casualties:
     accepts_deaths: bool = False
     _due: dict[int, float] = field(default_factory=dict)
     _restarts_due: float = 0.0
+    _failures: dict[str, dict[int, str]] = field(default_factory=dict)
+
+    def note_failure(self, entry: DrainMove, error: MobilityError) -> None:
+        """Count an attempt that has disturbed its guest. A run that resumes counts from zero."""
+        # Deaths have their own limit, and one busy VM says nothing about the next.
+        if isinstance(error, TaskFailed) and error.details.keys().isdisjoint({"died", "converged"}):
+            self._failures.setdefault(entry.target, {})[entry.move.id] = error.message
+
+    @property
+    def gives_up(self) -> bool:
+        """Whether so many moves have failed for good with the same cause that no other one starts."""
+        failures = ChainMap(*self._failures.values())
+        return keeps_failing(why for number, why in failures.items() if self.state.entries[number].stage == FAILED)
 
     @property
     def closed(self) -> dict[str, str]:
-        """Return the nodes that get no more guests, each with the sentence about the first guest that failed there."""
+        """Return the nodes that get no more guests, each with the sentence about what has failed there."""
         entries = reversed(self.state.entries.values())
-        return {entry.target: why for entry in entries if (why := entry.harm or entry.no_start)}
+        failing = {node: f"{GIVEN_UP} there" for node, found in self._failures.items() if keeps_failing(found.values())}
+        return failing | {entry.target: why for entry in entries if (why := entry.harm or entry.no_start)}
 
     @property
     def end_of_live_moves(self) -> Finding | None:

@@ -23,12 +23,13 @@ from ...api.task_list import (
 )
 from ...api.upid import Upid
 from ...checks.condition import MOST_DEATHS, live_moves_kill_finding
+from ...common.failures import cause, keeps_failing
 from ...common.ignoring import ignoring
+from ...common.quantity import format_count
 from ...model.cluster.move_failure import explain_move, find_symptom
 from ...model.cluster.resources import Guest
 from ...model.ha.manager import Service
 from ...model.verdicts.final_state import GuestStart, moved_live_at
-from ...planning.placement.progress import SAME_FAILURES, cause
 from ...work.engine import WorkGroup
 from ...work.report import Report
 from ..locate import read_resources
@@ -53,14 +54,15 @@ class HaMove:
     service: Service
     visible: bool
     ran: bool = False
+    cancelled: bool = False
     causes: Counter[str] = field(default_factory=Counter)
     last_task_at: int = 0
     row: dict[str, Any] = field(default_factory=dict)
 
     @property
     def hopeless(self) -> bool:
-        """Whether the move has not ended and has failed for the same cause too often."""
-        return not self.row and max(self.causes.values(), default=0) >= SAME_FAILURES
+        """Whether the move has not ended, and was stopped by somebody or has failed for the same cause too often."""
+        return not self.row and (self.cancelled or keeps_failing(self.causes.elements()))
 
     @property
     def start(self) -> GuestStart:
@@ -125,8 +127,9 @@ class HaMoves:
         sentences = []
         for move in self.moves.values():
             if move.hopeless:
-                why, times = move.causes.most_common(1)[0]
-                sentences.append(f"The HA manager has failed {times} times to migrate {move.guest.label}: {why}.")
+                why = move.causes.most_common(1)[0][0]
+                times = format_count(move.causes.total(), "time")
+                sentences.append(f"The HA manager has failed {times} to migrate {move.guest.label}: {why}.")
         return " ".join(sentences)
 
     def look(self, moving: Collection[Service], services: Iterable[Service]) -> None:
@@ -186,6 +189,7 @@ class HaMoves:
             self.report.show([move.as_row()])
         elif follower.moving.task is not None and not isinstance(error, TransientError):
             move.last_task_at = Upid.parse(follower.moving.task).start
+            move.cancelled = bool(error.details.get("cancelled"))
             self._note_failure(move, cause(error.message))
 
     def _note_end_of_attempt(self, now: Service) -> None:
@@ -208,7 +212,7 @@ class HaMoves:
         # Both hold a lock for a while, and the next attempt after that succeeds.
         is_temporary = self._is_backup_running(move) or self._is_replication_running(move, why)
         self._explained[move.service.sid] = move.service.uid
-        if not is_temporary:
+        if move.cancelled or not is_temporary:
             move.causes[why] += 1
             self.report.show([move.common_row_fields() | {"state": "missed", "msg": why}])
 
@@ -235,6 +239,7 @@ class HaMoves:
         log = tasks.TaskLog(newest.parsed_upid)
         why = tasks.failure_cause(log.read_on(self.session), log.exitstatus)
         move.last_task_at = newest.start
+        move.cancelled = tasks.was_stopped(log.lines)
         symptom = find_symptom(log.lines)
         if symptom is None or not move.service.target:
             return why.rstrip(".")

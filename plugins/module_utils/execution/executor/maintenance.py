@@ -131,7 +131,6 @@ def _give_up(session: Session, request: MaintenanceRequest, host: Host | None, m
         return f"It keeps trying, because maintenance mode could not be switched back: {error.message}"
     if moves.dead:
         moves.call_off("live migrations kill VMs")
-    moves.call_off_hopeless()
     if not _await_switch_back(session, back, host, moves):
         state = "active" if back.active else "inactive"
         return f"It may keep trying, because it has not switched maintenance mode back. Set state: {state} for {node}."
@@ -149,6 +148,7 @@ def _await_switch_back(session: Session, back: MaintenanceRequest, host: Host | 
         nonlocal asked_at, switched
         seen = _read_maintenance(session, back.node)
         moves.look([item for item in seen.moving if item.sid in sids], [*seen.services, *seen.elsewhere])
+        moves.call_off_hopeless()
         if seen.requested is not back.active and clock.monotonic() - asked_at > ASK_AGAIN:
             _switch(session, back, host, check=False)
             asked_at = clock.monotonic()

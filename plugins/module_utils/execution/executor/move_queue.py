@@ -21,6 +21,7 @@ from ...api.errors import ApiError
 from ...api.progress import Phase
 from ...api.session import Session
 from ...api.upid import Upid
+from ...common.grouped import group_by_key
 from ...common.ignoring import log_ignored
 from ...model.moves.move import Mode
 from ...planning.placement.estimate import Rates
@@ -161,7 +162,6 @@ class MoveQueue:
             entry
             for entry in self._waiting_in_order(going)
             if entry.move.id not in tried and entry.not_before <= now and self._predecessors_ended(entry)
-            if not self._would_slow_restart(entry, going)
         ]
         if not waiting:
             return None
@@ -195,12 +195,15 @@ class MoveQueue:
         others = (self.state.entries.get(number) for number in entry.move.after)
         return not any(other is not None and other.open for other in others)
 
-    def _would_slow_restart(self, entry: DrainMove, going: Mapping[int, MoveFollower]) -> bool:
-        """Return whether the move would share a link with another, while one of their guests is off for its copy."""
-        move = entry.move
+    def needs_link(self, entry: DrainMove) -> bool:
+        """Return whether a move gets the link to itself: its guest is off for a long copy, or it did not converge."""
+        return entry.move.alone or self.second_attempts.includes(entry)
+
+    def _is_link_taken(self, entry: DrainMove, target: str, going: Mapping[int, MoveFollower]) -> bool:
+        """Return whether the move would share a link with a running one, although one of them needs it to itself."""
         for number, follower in going.items():
-            shares_link = move.source == follower.moving.source or move.target == follower.moving.target
-            if shares_link and not follower.landed and (move.alone or self.state.entries[number].move.alone):
+            shares_link = entry.move.source == follower.moving.source or target == follower.moving.target
+            if shares_link and not follower.landed and any(map(self.needs_link, (entry, self.state.entries[number]))):
                 return True
         return False
 
@@ -208,7 +211,7 @@ class MoveQueue:
         """Return the targets that have a free slot now, best first; none unless the best one has."""
         wanted = self.targets(entry)
         with_slot = (name for name in wanted if places.has(entry.move.source, name, entry.move.ha))
-        free = tuple(name for name in with_slot if not self.second_attempts.must_wait(entry, name, going))
+        free = tuple(name for name in with_slot if not self._is_link_taken(entry, name, going))
         return free if free and free[0] == wanted[0] else ()
 
     def _candidates_with_slots(
@@ -260,23 +263,24 @@ class MoveQueue:
         return found
 
     def _slots_used_by(self, going: Iterable[MoveFollower], more: Iterable[MoveRoute] = ()) -> MoveSlots:
-        """Return the slots with these moves in them, and with a short HA queue until live moves are known to work."""
+        """Return the slots with these moves in them, and with a short HA queue until moves are known to work."""
         options = self.view.cached_state().options
         workers = options.max_workers if options is not None else HA_WORKERS
         moves = (MoveRoute(item.moving.source, item.moving.target, item.moving.ha) for item in going)
-        queue = QUEUE if self._live_moves_work or self.joins_maintenance() else 1
+        queue = QUEUE if self._moves_work or self.joins_maintenance() else 1
         return MoveSlots(self.limits, max(1, workers), [*moves, *more], queue=queue)
 
     @property
-    def _live_moves_work(self) -> bool:
-        """Whether no live move has done harm, and one has succeeded or none is planned.
+    def _moves_work(self) -> bool:
+        """Whether no move has done harm, and a live one has succeeded, or else a restart, if any is planned.
 
         A request to the HA manager cannot be withdrawn.
         """
-        live = [entry for entry in self.state.entries.values() if entry.move.mode is Mode.ONLINE]
-        if any(entry.harm for entry in live):
+        modes = group_by_key((entry.move.mode, entry) for entry in self.state.entries.values())
+        risky = modes.get(Mode.ONLINE) or modes.get(Mode.RESTART, [])
+        if any(entry.harm for entry in risky):
             return False
-        return not live or any(entry.arrived for entry in live)
+        return not risky or any(entry.arrived for entry in risky)
 
     def _ends_within(self, seconds: float, number: int, follower: MoveFollower) -> bool:
         """Return whether a move is sending the last of its data, and will be over within ``seconds``."""

@@ -26,13 +26,14 @@ from ...api.errors import (
 )
 from ...api.session import Session
 from ...checks.condition import LIVE_MOVES_KILL, stranded_finding
+from ...common.failures import GIVEN_UP, cause, keeps_failing
 from ...common.quantity import format_count
 from ...model.cluster.condition import Condition
 from ...model.cluster.resources import Guest
 from ...model.moves.move import Mode, MoveFacts
 from ...model.records.guest_changes import merge_changes
 from ...planning.placement.plan import ParallelLimits
-from ...planning.placement.progress import ALONG, DONE, FAILED, MOVING, SAME_FAILURES, WAITING, DrainMove, cause
+from ...planning.placement.progress import ALONG, DONE, FAILED, MOVING, WAITING, DrainMove
 from ...work.engine import WaitNotice, WorkGroup, wait
 from ...work.owner import NotOwner
 from ...work.record import Lease
@@ -273,6 +274,7 @@ class StepMoves:
                 self._queue_second_attempt(entry, error)
             else:
                 self.queue.second_attempts.note_in_error(entry, error)
+                self.casualties.note_failure(entry, error)
                 self._handle_failure(entry, error)
         else:
             row = outcome.success_values(follower)
@@ -368,16 +370,11 @@ class StepMoves:
         lost |= status == "paused" and node != entry.move.source
         lost |= bool(entry.harm or error.details.get("left_off") or error.details.get("killed"))
         # Other targets are only tried because of the first failure, unless this one has left the guest worse off.
-        is_decisive = lost or error.details.get("converged") is False
+        is_decisive = lost or error.details.get("converged") is False or error.details.get("cancelled")
         if entry.error is None or is_decisive or error.details.get("halted"):
             entry.error = error
-        repeated = {why for why in entry.failed.values() if cause(why) == cause(error.message)}
-        if (
-            lost
-            or len(repeated) >= SAME_FAILURES
-            or error.details.get("retry") is False
-            or not self.queue.targets(entry)
-        ):
+        is_repeated = not isinstance(error, Blocked) and keeps_failing(set(entry.failed.values()))
+        if lost or is_repeated or error.details.get("retry") is False or not self.queue.targets(entry):
             self._give_up(entry, error.message if is_decisive else next(iter(entry.failed.values())))
 
     def _limit_harm(self, harmed: DrainMove) -> None:
@@ -400,6 +397,8 @@ class StepMoves:
         row = {**entry.common_row_fields(), "state": "failed", "msg": why, "tried": dict(entry.failed)}
         if entry.harm and entry.error is not None:
             row |= {"harm": entry.harm, "task": entry.error.details.get("task")}
+        if entry.error is not None and entry.error.details.get("cancelled"):
+            row["cancelled"] = True
         self.state.change(entry, stage=FAILED, row=row, handle=None)
         # The cause of the last attempt has its own line.
         if why in entry.failed.values():
@@ -475,7 +474,7 @@ class StepMoves:
             return None
         going = [item.moving for item in self.followers.values()]
         try:
-            decision = self.gate.admit(guest, targets, going, alone=self.queue.second_attempts.includes(entry))
+            decision = self.gate.admit(guest, targets, going, alone=self.queue.needs_link(entry))
         except MustWait as obstacle:
             if entry.why != obstacle.what:
                 self.report.say(f"  {guest.label}  waits for {obstacle.what}")
@@ -509,7 +508,9 @@ class StepMoves:
             if not trial.harm:
                 self.trial.note_passed(trial)
         closed, ended = self.casualties.closed, self.casualties.end_of_live_moves
-        if ended and guest.type == "qemu" and guest.running and shows_no_move(guest):
+        if self.casualties.gives_up and not entry.asked:
+            self._give_up(entry, next(iter(entry.failed.values()), f"{guest.label} was not tried: {GIVEN_UP}."))
+        elif ended and guest.type == "qemu" and guest.running and shows_no_move(guest):
             message = f"{guest.label} is not migrated: {ended.with_remedy}."
             entry.error = Blocked(message, findings=[ended.as_dict()])
             self._give_up(entry, message)

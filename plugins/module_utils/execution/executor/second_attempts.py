@@ -7,13 +7,12 @@ The journal does not have that, so a run that resumes allows another one.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
 from ...api.errors import MobilityError
-from ...planning.placement.progress import DrainMove, cause
-from ..move.follow import MoveFollower
+from ...common.failures import cause
+from ...planning.placement.progress import DrainMove
 
 
 @dataclass(slots=True)
@@ -39,15 +38,6 @@ class SecondAttempts:
     def includes(self, entry: DrainMove) -> bool:
         """Return whether the move waits for its second attempt, or is in it."""
         return entry.move.id in self.first_failures
-
-    def must_wait(self, entry: DrainMove, target: str, going: Mapping[int, MoveFollower]) -> bool:
-        """Return whether the move would share a node with a running one, and one of them is a second attempt."""
-        nodes = {entry.move.source, target}
-        for number, follower in going.items():
-            needs_link = self.includes(entry) or number in self.first_failures
-            if needs_link and not follower.landed and nodes & {follower.moving.source, follower.moving.target}:
-                return True
-        return False
 
     def note_in_error(self, entry: DrainMove, error: MobilityError) -> None:
         """Add to the error of a second attempt that fewer parallel migrations would not help."""

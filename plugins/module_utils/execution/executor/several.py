@@ -92,7 +92,7 @@ def migrate_all(
         if policy.max_down:
             # A container that is off for its move is waited for, unlike one that is down.
             seen = InFlightReader(session).read(seen, (), own=away).corrected(seen)
-        moves = _BatchMove(session, request, policy, report=report, seen=seen, guests=list(away.values()))
+        moves = _BatchMove(session, request, policy, report=report, seen=seen, guests=list(away.values()), check=check)
         with noting_running_vms(session, () if check else away.values()):
             moved = moves.run(check)
         arrivals = {vmid: row["node"] for vmid, row in moved.items() if row["moved"]}
@@ -120,6 +120,7 @@ class _BatchMove:
         report: Report,
         seen: Resources,
         guests: list[Guest],
+        check: bool,
     ) -> None:
         self.session, self.request, self.policy, self.report = session, request, policy, report
         self.seen, self.guests = seen, guests
@@ -128,7 +129,8 @@ class _BatchMove:
         self.findings: list[Finding] = []
         self.starts: dict[int, GuestStart] = {}
         if request.preflight != "skip" or request.eject:
-            self.state = snapshot_for_moves(session, seen, self._concerned_vmids(), request.targets)
+            timed = check or any(map(request.may_restart, guests))
+            self.state = snapshot_for_moves(session, seen, self._concerned_vmids(), request.targets, timed=timed)
         if request.preflight != "skip":
             nodes = {*request.targets, *(guest.node for guest in guests)}
             self.findings = judge_cluster_scope(self.state, policy.judge, nodes, guests)
@@ -295,6 +297,7 @@ def _combined_result(rows: list[Result]) -> Result:
     if failed := [row for row in rows if row.get("failed")]:
         what = "have failed" if any(row["moved"] or row["failure"].get("died") for row in failed) else "did not migrate"
         dead = [row["msg"] for row in failed if row["failure"].get("died")]
-        causes = " ".join(dead) or failed[0]["msg"]
+        tried = [row for row in failed if row["changed"]] or failed
+        causes = " ".join(dead) or tried[0]["msg"]
         result |= _failure_fields(TaskFailed(f"{len(failed)} of {len(rows)} guests {what}: {causes}"))
     return result

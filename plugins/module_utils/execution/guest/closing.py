@@ -152,6 +152,7 @@ def add_closing_look_to_error(session: Session, error: MobilityError, start: Gue
     end = ends[start.guest.vmid]
     if start.ran or not error.is_refusal:
         error.message = " ".join([error.message + end.postscript(error.details) + start_instructions([end]), *warnings])
+    error.details.setdefault("guest", start.guest.vmid)
     error.details |= end.facts
 
 

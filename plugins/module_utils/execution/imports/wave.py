@@ -6,24 +6,24 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
 from typing import Any
 
 from ...api import read
+from ...api.clock import Clock
 from ...api.errors import MobilityError
 from ...api.session import Session
+from ...common.failures import GIVEN_UP, keeps_failing
 from ...common.quantity import format_count, format_duration, format_size
 from ...model.cluster.resources import Guest
 from ...model.guests.foreign_vm import ANY_ESXI
 from ...model.storage.storage_types import ESXI
 from ...model.verdicts.final_state import ClosingLook, GuestStart, start_instructions
 from ...planning.imports import describe_hardware, describe_import_result
-from ...work.engine import WorkGroup, poll_until_over
+from ...work.engine import WorkGroup, WorkQueue, poll_until_over
 from ...work.report import Report, Row
 from ...work.steps import ClusterSteps, StepRunner
 from ..changes import refuse_blocking, warnings_of
 from ..guest.closing import take_closing_look
-from ..power.reading import POLL
 from ..rights import read_rights, require_privileges
 from .importing import VmImport
 from .prepare import ImportPlan, ImportPlanner
@@ -32,37 +32,30 @@ from .request import ImportRequest
 _REFUSED = "It cannot be imported"
 
 
-@dataclass(slots=True, kw_only=True)
-class Wave:
-    """Run many imports, ``parallel`` at a time.
+def _run_wave(clock: Clock, imports: list[VmImport], parallel: int, report: Report) -> None:
+    """Run many imports, ``parallel`` at a time. VMs that only boot do not count as parallel imports."""
+    since = clock.monotonic()
+    group: WorkGroup[int, StepRunner] = WorkGroup(clock)
+    waiting = {number: StepRunner(item.steps()) for number, item in enumerate(imports)}
 
-    VMs that only boot do not count as parallel imports. See :class:`Work`.
-    """
+    def copying() -> int:
+        return sum(imports[number].copying for number in group.items)
 
-    parallel: int
-    queue: list[VmImport]
-    group: WorkGroup[int, StepRunner]
-    started: list[VmImport] = field(default_factory=list)
-    since: float = 0.0
+    def give_up_if_futile(_number: int, _error: MobilityError | None) -> None:
+        if keeps_failing(item.error.message for item in imports if item.error and item.row["state"] == "failed"):
+            for number in [number for number in waiting if imports[number].plan.vm is not None]:
+                del waiting[number]
+                imports[number].end("failed", f"It was not tried: {GIVEN_UP}.")
 
-    @property
-    def over(self) -> bool:
-        return not self.queue and not self.group.items
-
-    def pause(self) -> float:
-        """Return the seconds until the next poll."""
-        return self.group.pause(POLL)
-
-    def rows(self) -> Iterator[Row]:
+    def rows() -> Iterator[Row]:
         """Yield a row of progress for each running import, then one for the whole wave."""
-        for item in self.started:
-            yield from item.rows()
-        imports = [*self.started, *self.queue]
-        sent = sum(item.sent for item in self.started)
+        for number in group.items:
+            yield from imports[number].rows()
+        sent = sum(item.sent for item in imports)
         size = sum(item.row["size"] for item in imports)
         eta_s = None
         if sent:
-            elapsed = self.group.clock.monotonic() - self.since
+            elapsed = clock.monotonic() - since
             eta_s = round((size - sent) * elapsed / sent)
         yield {
             "vmid": None,
@@ -72,19 +65,15 @@ class Wave:
             "syncing": 0,
             "guests": len(imports),
             "done": sum(item.known for item in imports),
-            "moving": sum(item.copying for item in self.started),
+            "moving": copying(),
             "failed": sum(item.row["state"] == "failed" for item in imports),
             "bytes": size,
             "sent": sent,
             "eta_s": eta_s,
         }
 
-    def poll(self) -> None:
-        """Advance the running imports, and start more from the queue."""
-        list(self.group.poll())
-        while self.queue and sum(item.copying for item in self.started) < self.parallel:
-            self.started.append(self.queue.pop(0))
-            self.group.add(len(self.started), StepRunner(self.started[-1].steps()))
+    queue = WorkQueue(group, waiting, give_up_if_futile, may_start=lambda: copying() < parallel, rows=rows)
+    poll_until_over(queue, clock, None, report)
 
 
 def import_one(session: Session, request: ImportRequest, report: Report, check: bool = False) -> dict[str, Any]:
@@ -176,10 +165,7 @@ def _run_imports(
         if plan.vm is not None or (row["state"] == "imported" and plan.request.start and not plan.stopped)
     ]
     if not check:
-        wave = Wave(
-            parallel=parallel, queue=list(todo), group=WorkGroup(session.clock), since=session.clock.monotonic()
-        )
-        poll_until_over(wave, session.clock, None, report)
+        _run_wave(session.clock, todo, parallel, report)
         _check_vms_at_end(session, [item.row for item in todo if item.row["state"] == "boots"])
     return todo
 

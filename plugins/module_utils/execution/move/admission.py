@@ -138,10 +138,9 @@ def wait_for_partners(guest: Guest, placement: Placement, others: MovesInFlight)
 
 
 def wait_for_free_links(guest: Guest, target: str, others: MovesInFlight) -> None:
-    """Raise :class:`MustWait` while others migrate guests from or to one of the two nodes of a move."""
-    migrations = [move for move in others.concerning((guest.node, target)) if not move.of_disks]
-    if migrations:
-        raise MustWait(migrations, f"{guest.label} needs the link to itself")
+    """Raise :class:`MustWait` while others move guests or disks on the nodes of a move."""
+    if moves := others.concerning((guest.node, target)):
+        raise MustWait(moves, f"{guest.label} needs the link to itself")
 
 
 def claim_of(moving: MoveHandle) -> Claim:

@@ -17,7 +17,7 @@ from ...api.upid import Upid
 from ...inputs.guests import select_guests, single_guests
 from ...model.cluster.resources import Guest
 from ...model.verdicts.final_state import ClosingLook, describe_failed_guests
-from ...work.engine import WorkGroup, poll_until_over
+from ...work.engine import WorkGroup, WorkQueue, poll_until_over
 from ...work.report import Report, Row, format_downtime
 from ..guest.closing import take_closing_look
 from ..locate import find_guest, read_resources
@@ -65,40 +65,6 @@ class TaskFollower:
         return row | {"state": "failed", "msg": why, "log_tail": tasks.tail(lines)}
 
 
-@dataclass(slots=True)
-class FollowedGroup:
-    """The moves and tasks that one call follows; see :class:`Work`.
-
-    A move that fails is a result like any other.
-    """
-
-    group: WorkGroup[int, MoveFollower | TaskFollower]
-    errors: dict[int, MobilityError] = field(default_factory=dict)
-    _ended: list[Row] = field(default_factory=list)
-
-    @property
-    def over(self) -> bool:
-        return not self.group.items
-
-    def poll(self) -> None:
-        """Poll the moves and tasks that are due, and keep the rows and errors of those that end."""
-        for number, item, error in self.group.poll():
-            if isinstance(error, TransientError) and isinstance(item, MoveFollower):
-                error = outcome.lost_contact_error(item, error)
-            failed = {}
-            if error is not None:
-                self.errors[number] = error
-                failed = {"state": "failed", "msg": error.message}
-            self._ended += [{**row, **failed} for row in item.rows()]
-
-    def pause(self) -> float:
-        return self.group.pause(POLL)
-
-    def rows(self) -> list[Row]:
-        """Return the progress rows of the ended moves, then of those that are still followed."""
-        return [*self._ended, *self.group.rows()]
-
-
 def attach(
     session: Session,
     guests: Iterable[Any],
@@ -119,17 +85,32 @@ def attach(
             report.say(f"  {move.label}  {_describe_idle(move)}")
     others = [TaskFollower(session, tasks.TaskLog(Upid.parse(text))) for text in upids]
     items = {number: item for number, item in enumerate([*moves, *others]) if not isinstance(item, Guest)}
-    work = FollowedGroup(WorkGroup(session.clock, items))
+    group = WorkGroup(session.clock, dict(items))
+    errors: dict[int, MobilityError] = {}
+    ended: list[Row] = []
+
+    def note_end(number: int, error: MobilityError | None) -> None:
+        """Keep the rows and the error of what has ended. A move that fails is a result like any other."""
+        item = items[number]
+        if isinstance(error, TransientError) and isinstance(item, MoveFollower):
+            error = outcome.lost_contact_error(item, error)
+        failed = {}
+        if error is not None:
+            errors[number] = error
+            failed = {"state": "failed", "msg": error.message}
+        ended.extend({**row, **failed} for row in item.rows())
+
+    work = WorkQueue(group, {}, note_end, rows=lambda: [*ended, *group.rows()])
     limit = seconds if wait else 0.0
     over = not items or poll_until_over(
         work, session.clock, None if limit is None else session.clock.monotonic() + limit, report
     )
-    for number, error in work.errors.items():
+    for number, error in errors.items():
         if number >= len(moves):
             raise error
     starts = [move.moving.start for move in moves if isinstance(move, MoveFollower) and move.over]
     look = take_closing_look(session, starts) if starts else ClosingLook({})
-    rows = [_guest_result_row(move, work.errors.get(number), look) for number, move in enumerate(moves)]
+    rows = [_guest_result_row(move, errors.get(number), look) for number, move in enumerate(moves)]
     task_rows = [task.values() for task in others]
     return {
         "finished": over,
@@ -184,7 +165,7 @@ def _guest_result_row(move: MoveFollower | Guest, error: MobilityError | None, l
     if not move.over:
         return row | {"summary": f"{moving.label} is still migrating from {moving.source} to {moving.target}"}
     ended = end.added_to(outcome.success_values(move)) | {"changed": True}
-    paused = format_downtime({**ended, "type": moving.type})
+    paused = format_downtime({**row, **ended})
     took = f"{ended['duration_s']:.0f} s"
     return (
         row | ended | {"summary": f"{moving.label} migrated from {moving.source} to {moving.target} in {took}{paused}"}

@@ -10,7 +10,6 @@ from ...api import tasks
 from ...common.quantity import format_duration, format_size
 from .observe import MoveObserver
 
-_CANCELLED = "interrupted by signal"
 _WITH_RESTART = "with a restart (pve.mobility.migrate with mode=restart)"
 _LIMITED = ("with bandwidth limit:", "migration speed limit:")
 
@@ -32,7 +31,7 @@ def explain_cancellation(follower: MoveObserver) -> NoConvergence | None:
     if follower.moving.cancelled_at_ms:
         return _explain_long_pause(follower)
     # The log tells that, because the run that has cancelled the task may be an earlier one.
-    if follower.progress.hopeless_disks and _CANCELLED in tasks.failure_cause(follower.lines, follower.exitstatus):
+    if follower.progress.hopeless_disks and tasks.was_stopped(follower.lines):
         mirror = explain_hopeless_mirror(follower)
         return NoConvergence(f"{mirror.why}, so it was cancelled", mirror.advice)
     return None

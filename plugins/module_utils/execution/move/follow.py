@@ -79,12 +79,14 @@ class MoveFollower(MoveObserver):
             raise outcome.ha_refusal_error(self, self.refusal.upid.text, self.refusal.lines, self.exitstatus)
         if verdict.state is MoveState.FAILED:
             raise outcome.failed_move_error(self, verdict)
-        if self._enforces_max_pause and self._exceeds_max_pause:
-            self._cancel_for_pause()
+        if self._enforces_max_pause and self._exceeds_max_pause and self._cancel():
+            self.moving.cancelled_at_ms = self.progress.allowed_pause_ms or 0
         if self._has_endless_mirror:
-            self._cancel_for_mirror()
-        if self._danger and verdict.state is MoveState.GOING:
-            self._cancel_for_danger()
+            self._mirror_cancelled = self._cancel()
+        is_before_switch = self.moving.task and not self.landed and self.progress.phase is not Phase.FINISHING
+        if self._danger and is_before_switch and self._cancel():
+            self.called_off = self._danger
+            self._danger = ""
         return verdict.state is MoveState.DONE
 
     def call_off(self, why: str) -> None:
@@ -92,22 +94,24 @@ class MoveFollower(MoveObserver):
         if self.moving.mode == Mode.ONLINE.value and not self.called_off:
             self._danger = why
 
-    def _cancel_for_danger(self) -> None:
-        """Cancel the task of a move that was called off, unless it has reached the switchover."""
-        if self.moving.task is None:
-            return
-        if not self.landed and self.progress.phase is not Phase.FINISHING:
-            try:
-                tasks.cancel(self.session, Upid.parse(self.moving.task))
-            except (MaybeSent, TransientError) as error:
-                log_ignored(error)
-                # The next poll asks again.
-                return
-            except ApiError as error:
-                self.notes.append(f"The migration of {self.moving.label} could not be cancelled: {error.message}")
-            else:
-                self.called_off = self._danger
-        self._danger = ""
+    def _cancel(self) -> bool:
+        """Cancel the task, and return whether that was accepted. The next polls show whether it was in time.
+
+        :raises TaskFailed: the task may not be cancelled, and will never end.
+        """
+        try:
+            tasks.cancel(self.session, Upid.parse(str(self.moving.task)))
+            return True
+        except (MaybeSent, TransientError) as error:
+            log_ignored(error)
+            # The next poll asks again, if the log still shows the same.
+            self.read_at = -math.inf
+        except ApiError as error:
+            if self._has_endless_mirror:
+                raise outcome.endless_mirror_error(self, error) from None
+            self.notes.append(f"The migration of {self.moving.label} could not be cancelled: {error.message}")
+            self._danger = ""
+        return False
 
     @property
     def _enforces_max_pause(self) -> bool:
@@ -121,45 +125,12 @@ class MoveFollower(MoveObserver):
     def _exceeds_max_pause(self) -> bool:
         return (self.progress.allowed_pause_ms or 0) > self.moving.max_pause_ms
 
-    def _cancel_for_pause(self) -> None:
-        """Cancel the task for exceeding ``max_pause``.
-
-        The next polls show whether that was in time.
-        """
-        moving = self.moving
-        try:
-            tasks.cancel(self.session, Upid.parse(str(moving.task)))
-        except (MaybeSent, TransientError) as error:
-            log_ignored(error)
-            # The next poll asks again.
-            return
-        except ApiError as error:
-            self.notes.append(f"The migration of {moving.label} could not be cancelled for max_pause: {error.message}")
-        else:
-            moving.cancelled_at_ms = self.progress.allowed_pause_ms or 0
-
     @property
     def _has_endless_mirror(self) -> bool:
         """Whether the move is to be cancelled now, because the copy of a disk will not end."""
         if not self.cancels or self.landed or self._mirror_cancelled:
             return False
         return bool(self.progress.hopeless_disks)
-
-    def _cancel_for_mirror(self) -> None:
-        """Cancel the task. The next polls show its end.
-
-        :raises TaskFailed: the task may not be cancelled, and there is no point in waiting for it.
-        """
-        try:
-            tasks.cancel(self.session, Upid.parse(str(self.moving.task)))
-        except (MaybeSent, TransientError) as error:
-            log_ignored(error)
-            # The next poll asks again, if the log still shows the same.
-            self.read_at = -math.inf
-        except ApiError as error:
-            raise outcome.endless_mirror_error(self, error) from None
-        else:
-            self._mirror_cancelled = True
 
     def pause(self) -> float:
         """Return the seconds to wait before the next poll."""
@@ -192,7 +163,5 @@ class MoveFollower(MoveObserver):
         elif self.waiting_for and not self.over:
             row["waiting_for"] = self.waiting_for
         if self.over:
-            row["downtime_ms"] = self.progress.downtime_ms
-            row["throttled_s"] = self.progress.throttling.seconds
-            row["duration_s"] = outcome.move_duration_s(self)
+            row |= outcome.success_values(self) | {"mode": moving.mode}
         return [row]

@@ -45,7 +45,15 @@ from ..power.owed import OwedStarts
 from ..replication.read import check_rights
 from ..rights import read_rights, require_privileges
 from . import outcome
-from .admission import MustWait, admit, claim_of, wait_for_partners, wait_if_space_is_unsure, waiting_if_others_block
+from .admission import (
+    MustWait,
+    admit,
+    claim_of,
+    wait_for_free_links,
+    wait_for_partners,
+    wait_if_space_is_unsure,
+    waiting_if_others_block,
+)
 from .budgets import find_exceeded_budget
 from .follow import POLL, MoveFollower
 from .handle import MoveHandle
@@ -128,7 +136,7 @@ def _attempt(
             request, policy, warnings = read_proofs(
                 session, request, policy, guests=seen.guests, moving=[guest.vmid], check=check
             )
-        decide_now = partial(_decide_and_claim, session, request, policy, None if check else claims)
+        decide_now = partial(_decide_and_claim, session, request, policy, None if check else claims, waits=wait)
         try:
             if check or guest.node in request.targets:
                 decision = decide_now(seen, MovesInFlight())
@@ -148,6 +156,8 @@ def _decide_and_claim(
     claims: Claims | None,
     seen: Resources,
     others: MovesInFlight,
+    *,
+    waits: bool,
 ) -> MoveDecision:
     """Judge a move that belongs to no larger work, and claim it.
 
@@ -155,8 +165,11 @@ def _decide_and_claim(
     """
     guest = find_guest(seen, request.guest)
     wait_for_partners(guest, policy.judge.placement, others)
+    timed = claims is None or (bool(others.moves) and request.may_restart(guest))
     with waiting_if_others_block(others, request.targets):
-        decision = decide_move(session, request, MoveContext(None, seen, judge=policy.judge, others=others))
+        decision = decide_move(
+            session, request, MoveContext(None, seen, judge=policy.judge, others=others, timed=timed)
+        )
     wait_if_space_is_unsure(decision.findings, others, decision.target)
     if not decision.start or decision.moving is None:
         return decision
@@ -168,6 +181,8 @@ def _decide_and_claim(
     )
     if excess is not None and (awaited := others.of(excess.members)):
         raise MustWait(awaited, excess.why)
+    if waits and decision.cost.needs_link:
+        wait_for_free_links(guest, decision.target, others)
     if claims is not None:
         claims.add(claim_of(decision.moving))
     return decision
@@ -197,6 +212,8 @@ def _carry_out(
         except MobilityError as error:
             raise outcome.add_guest_location(decision, error) from None
     if check:
+        if decision.cost.seconds:
+            report.show([decision.cost.row(decision.guest, moving.source, moving.target)])
         return result
     if decision.start:
         _require_booted(session, request, decision, moving)

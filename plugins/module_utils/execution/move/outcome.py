@@ -60,6 +60,7 @@ def initial_result(decision: MoveDecision) -> dict[str, Any]:
         "task": moving.task if moving is not None else None,
         "duration_s": None,
         "downtime_ms": None,
+        "mirrored": False,
         "boot_s": None,
         "throttled_s": None,
         "bytes": None,
@@ -77,7 +78,7 @@ def success_values(follower: MoveObserver) -> dict[str, Any]:
     warnings = [*tasks.warnings_in_log(follower.lines), *follower.notes]
     if moving.max_pause_ms and (progress.downtime_ms or 0) > moving.max_pause_ms:
         warnings.append(
-            f"{moving.label} was paused for {progress.downtime_ms} ms, longer than max_pause"
+            f"{moving.label} was paused for at least {progress.downtime_ms} ms, longer than max_pause"
             f" ({moving.max_pause_ms} ms): the migration ended before it could be cancelled."
         )
     elif progress.allowed_pause_ms and not moving.max_pause_ms:
@@ -103,6 +104,7 @@ def success_values(follower: MoveObserver) -> dict[str, Any]:
         "task": moving.task,
         "duration_s": took,
         "downtime_ms": follower.downtime_ms,
+        "mirrored": progress.mirrored,
         "boot_s": follower.boot_s,
         "throttled_s": progress.throttling.seconds,
         "bytes": carried,
@@ -157,7 +159,10 @@ def failed_move_error(follower: MoveObserver, verdict: MoveVerdict) -> MobilityE
             where += " It was started again, and has lost its memory."
     elif cancellation is not None:
         facts |= {"converged": False, "throttled_s": follower.progress.throttling.seconds}
-    if remedy or moving.cancelled_at_ms or cancellation or verdict.final or "died" in facts:
+    elif tasks.was_stopped(follower.lines) and not (follower.called_off or verdict.why or target_lost):
+        why = f"somebody has stopped its task: {why}"
+        facts["cancelled"] = True
+    if remedy or moving.cancelled_at_ms or cancellation or verdict.final or facts.keys() & {"died", "cancelled"}:
         # Another target would not help.
         facts["retry"] = False
     storages = target_storages_in_log(follower.lines)

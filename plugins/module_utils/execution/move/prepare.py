@@ -42,6 +42,8 @@ from ...model.records.recovery import dead_node_remedy
 from ...model.replication.jobs import ReplicationJob
 from ...model.state import ClusterState
 from ...model.verdicts.local_networks import Whereabouts, local_nics
+from ...planning.placement.cost import Cost, cost_of_migration
+from ...planning.placement.estimate import Rates, estimate_move
 from ...planning.placement.grade import TargetGrade, grade_by_findings, nodes_with_worse_copy
 from ...planning.placement.moves import check_storages, find_mode, judge_cluster_scope
 from ...planning.placement.options import Options
@@ -49,6 +51,7 @@ from ...planning.placement.plan import Move
 from ..locate import find_guest, find_node, read_resources
 from ..selector import Selector
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
+from ..snapshot.link_speeds import with_link_speeds
 from ..volume_gate import with_other_volume_users
 from . import conntrack
 from .handle import MoveHandle
@@ -91,6 +94,15 @@ class MoveDecision:
         return self.facts is not None
 
     @property
+    def cost(self) -> Cost:
+        """Return what a move that has yet to be started is expected to cost; nothing if its guest was not read."""
+        if self.facts is None or self.facts.config is None:
+            return Cost()
+        return cost_of_migration(
+            self.facts, estimate_move(self.facts, Rates.of(self.facts.state, self.facts.thresholds))
+        )
+
+    @property
     def partners(self) -> tuple[str, ...]:
         """The IDs in HA of the guests that HA takes along."""
         return tuple(self.facts.precondition.dependents) if self.facts is not None and self.facts.managed else ()
@@ -108,6 +120,7 @@ class MoveContext:
     :ivar planned: the move as the caller's plan has it.
     :ivar sources: the node on which each guest of the caller's plan was, by VMID.
     :ivar stopping: the guests that the caller shuts down.
+    :ivar timed: whether the caller needs the cost of the move.
     """
 
     state: ClusterState | None
@@ -119,6 +132,7 @@ class MoveContext:
     planned: Move | None = None
     sources: Mapping[int, str] = field(default_factory=dict)
     stopping: Collection[int] = ()
+    timed: bool = False
 
     @property
     def whereabouts(self) -> Whereabouts:
@@ -149,22 +163,24 @@ def decide_move(session: Session, request: MoveRequest, around: MoveContext | No
 
 
 def _snapshot_with_dependents(
-    session: Session, seen: Resources, guest: Guest, targets: Sequence[str], before: Precondition
+    session: Session, around: MoveContext, guest: Guest, targets: Sequence[str], before: Precondition
 ) -> ClusterState:
     """Read the cluster state for the guest, its HA dependents and its possible linked clones."""
     vmids = {guest.vmid, *(int(sid.rpartition(":")[2]) for sid in before.dependents)}
     if guest.template and before.local_disks:
         # Only their configurations show which guests are its linked clones.
-        vmids |= {item.vmid for item in seen.guests if item.node == guest.node}
-    return snapshot_for_moves(session, seen, vmids, targets)
+        vmids |= {item.vmid for item in around.seen.guests if item.node == guest.node}
+    return snapshot_for_moves(session, around.seen, vmids, targets, timed=around.timed)
 
 
 def snapshot_for_moves(
-    session: Session, seen: Resources, vmids: Collection[int], targets: Sequence[str]
+    session: Session, seen: Resources, vmids: Collection[int], targets: Sequence[str], *, timed: bool
 ) -> ClusterState:
     """Read the cluster state that checks of some moves need, asking only about their guests and nodes.
 
     The guests on a target are only read if its memory cannot hold all at their maximum: then their minimum decides.
+
+    :param timed: whether to read also what estimates need: earlier moves, and the speed of the links.
     """
     moving = [item for item in seen.guests if item.vmid in vmids]
     chosen = list(moving)
@@ -176,9 +192,8 @@ def snapshot_for_moves(
 
     def read_of(guests: Sequence[Guest]) -> ClusterState:
         selector = Selector(frozenset(item.vmid for item in guests))
-        return replace(
-            collect_snapshot(session, SnapshotParts(EVERYTHING, selector, nodes=nodes), seen), guests=seen.guests
-        )
+        parts = SnapshotParts(EVERYTHING | {"history"} if timed else EVERYTHING, selector, nodes=nodes)
+        return replace(collect_snapshot(session, parts, seen), guests=seen.guests)
 
     state = read_of(chosen)
     # The guests beside it may share a network that ends at their node.
@@ -188,6 +203,8 @@ def snapshot_for_moves(
         in_full.update(targets)
     if in_full:
         state = read_of([*chosen, *(item for item in seen.guests if item.running and item.node in in_full)])
+    if timed:
+        state = with_link_speeds(session, state)
     return with_other_volume_users(session, state, moving)
 
 
@@ -299,7 +316,7 @@ def _choose_target(session: Session, request: MoveRequest, around: MoveContext, 
     if state is None and request.preflight == "skip" and not request.eject:
         state = ClusterState()
     elif state is None:
-        state = _snapshot_with_dependents(session, around.seen, guest, request.targets, before)
+        state = _snapshot_with_dependents(session, around, guest, request.targets, before)
     check_storages(state, request.storage_map)
     state = around.others.counted_in(state)
     judged: list[tuple[MoveFacts, list[Finding]]] = []

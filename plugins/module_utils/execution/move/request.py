@@ -111,6 +111,10 @@ class MoveRequest:
                 found.append(restriction)
         return found
 
+    def may_restart(self, guest: Guest) -> bool:
+        """Return whether the guest would be shut down for its move."""
+        return guest.running and (guest.type == "lxc" or self.mode == "restart")
+
     def for_one_of_many(self, guest: Guest, targets: tuple[str, ...]) -> MoveRequest:
         """Return the request for one guest of a batch, without the options that do not work for it."""
         request = replace(self, guest=str(guest.vmid), targets=targets)

@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from ...api.errors import Blocked, MobilityError, TaskFailed
@@ -17,13 +17,10 @@ from ...model.guests.guest_config import GuestConfig, parse_guest_config
 from ...model.verdicts.final_state import ClosingLook, GuestStart, start_instructions
 from ...planning.failover.drill import LAST
 from ...planning.offsite.restore import SavedCopy
-from ...work.engine import WorkGroup, poll_until_over
-from ...work.report import SILENT, Row
-from ...work.steps import ClusterSteps, StepRunner, Steps
+from ...work.steps import ClusterSteps, Steps
 from ..guest.boot import Boot, BootResult, container_command
 from ..guest.closing import take_closing_look
 from ..guest.proofs import NO_PROOFS, Proofs, is_address
-from ..power.reading import POLL
 from ..power.start import start_and_watch
 from .restore_guest import Target
 
@@ -48,7 +45,7 @@ class StartRequest:
 
 @dataclass(slots=True)
 class RestoredStarts:
-    """Start restored guests in their order, and collect whether they boot. See :class:`Work`.
+    """Start restored guests in their order, and collect whether they boot.
 
     :ivar results: the outcome of the boot, or the error, of each guest that was to be started, by VMID.
     """
@@ -57,29 +54,12 @@ class RestoredStarts:
     request: StartRequest
     session: Session
     results: dict[int, BootResult | MobilityError] = field(default_factory=dict)
-    _group: WorkGroup[int, StepRunner] = field(init=False)
     _free: int = 0
-
-    @property
-    def over(self) -> bool:
-        return not self._group.items
-
-    def pause(self) -> float:
-        """Return the seconds until the next poll."""
-        return self._group.pause(POLL)
-
-    def rows(self) -> Iterable[Row]:
-        return ()
-
-    def poll(self) -> None:
-        for vmid, _lane, error in self._group.poll():
-            if error is not None:
-                self.results[vmid] = error
 
     def run(self, copies: Mapping[int, SavedCopy]) -> None:
         """Start the guests in groups by their order, each group when the one before has its results."""
         clock, node = self.session.clock, self.target.node
-        self._group = WorkGroup(clock)
+        cluster = ClusterSteps(self.session)
         # The list of the cluster still shows the guests of a dead node as running.
         here = (row for kind in ("qemu", "lxc") for row in self.session.get(f"/nodes/{node}/{kind}"))
         running = (row for row in here if row.get("status") == "running")
@@ -92,9 +72,8 @@ class RestoredStarts:
         for _turn, together in sorted(rounds.items()):
             clock.sleep(not_before - clock.monotonic())
             not_before = clock.monotonic() + _startup_delay_s(together)
-            for config in together:
-                self._group.add(config.vmid, StepRunner(self._boot(copies[config.vmid], config)))
-            poll_until_over(self, clock, None, SILENT)
+            lanes = {config.vmid: self._boot(copies[config.vmid], config) for config in together}
+            self.results.update(cluster.run(cluster.side_by_side(lanes), "the restored guests to boot"))
         self._check_guests_at_end(copies)
 
     def _check_guests_at_end(self, copies: Mapping[int, SavedCopy]) -> None:

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 
 from ...api import read
-from ...api.errors import PermissionDenied, TaskFailed
+from ...api.errors import MobilityError, PermissionDenied, TaskFailed
 from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import config_path
 from ...model.records.record import RecordedGuest
@@ -17,7 +17,7 @@ from ...model.records.recovery import taken_from_ha
 from ...model.replication.replica_failure import load_key_command
 from ...model.zfs.datasets import locked_roots
 from ...planning.recovery.plan import Casualty, dataset_name
-from ...work.engine import WorkGroup, poll_until_over, wait
+from ...work.engine import WorkGroup, WorkQueue, poll_until_over, wait
 from ...work.report import Row
 from ...work.steps import ClusterSteps, StepRunner, Steps
 from ..guest.boot import Boot, container_command
@@ -25,46 +25,6 @@ from ..guest.proofs import is_address
 from ..locate import read_resources
 from ..power.start import start_guest
 from .context import Recovery
-
-
-@dataclass(slots=True, kw_only=True)
-class GuestLanes:
-    """Run the steps of many guests, ``parallel`` at a time.
-
-    A guest that fails does not stop the others. See :class:`Work`.
-    """
-
-    run: Recovery
-    queue: list[tuple[Guest, Steps]]
-    parallel: int
-    group: WorkGroup[Guest, StepRunner]
-    doing: str
-
-    @property
-    def over(self) -> bool:
-        return not self.queue and not self.group.items
-
-    def poll(self) -> None:
-        """Advance the running guests, note their failures, and start more from the queue."""
-        for guest, _lane, error in self.group.poll():
-            if error is not None:
-                self.run.result.of(guest).fail(f"it is on {guest.node}, but does not run: {error.message}")
-        if self.queue and len(self.group.items) < self.parallel:
-            self.run.require_lease()
-        while self.queue and len(self.group.items) < self.parallel:
-            guest, steps = self.queue.pop(0)
-            self.group.add(guest, StepRunner(steps))
-
-    def pause(self) -> float:
-        """Return the seconds until the next poll."""
-        return self.group.pause(1.0)
-
-    def rows(self) -> Iterable[Row]:
-        """Yield a row of progress for each guest that is being worked on."""
-        if not self.doing:
-            return
-        for guest in self.group.items:
-            yield {"vmid": guest.vmid, "name": guest.name, "state": "booting", "doing": f"{self.doing} {guest.node}"}
 
 
 @dataclass(slots=True)
@@ -140,11 +100,26 @@ class Starter:
         )
 
     def _drive(self, queue: list[tuple[Guest, Steps]], parallel: int, doing: str) -> None:
-        """Run the queued steps of the guests to their end, ``parallel`` at a time."""
+        """Run the queued steps of the guests to their end, ``parallel`` at a time. One that fails stops no other."""
         run, clock = self.run, self.run.session.clock
-        poll_until_over(
-            GuestLanes(run=run, queue=queue, parallel=parallel, group=WorkGroup(clock), doing=doing), clock, None, run
-        )
+        group: WorkGroup[Guest, StepRunner] = WorkGroup(clock)
+
+        def note_end(guest: Guest, error: MobilityError | None) -> None:
+            if error is not None:
+                run.result.of(guest).fail(f"it is on {guest.node}, but does not run: {error.message}")
+
+        def may_start() -> bool:
+            if len(group.items) >= parallel:
+                return False
+            run.require_lease()
+            return True
+
+        def rows() -> Iterable[Row]:
+            for guest in group.items if doing else ():
+                yield {"vmid": guest.vmid, "name": guest.name, "state": "booting", "doing": f"{doing} {guest.node}"}
+
+        lanes = {guest: StepRunner(steps) for guest, steps in queue}
+        poll_until_over(WorkQueue(group, lanes, note_end, may_start=may_start, rows=rows), clock, None, run)
 
     def _give_back(self, guest: Guest) -> bool:
         """Move a guest's configuration back to its old node, and return whether that worked.

@@ -15,6 +15,7 @@ from ...api.errors import Blocked, MobilityError, NodeUnreachable, NoQuorum, Tas
 from ...api.session import Session
 from ...checks.finding import Finding
 from ...checks.remote import SOURCE_KEPT
+from ...common.failures import GIVEN_UP, keeps_failing
 from ...common.ignoring import ignoring
 from ...common.quantity import format_count
 from ...model.cluster.resources import Guest
@@ -61,7 +62,7 @@ def remote_migrate(
 class RemoteMoves:
     """Plan and run the moves of all selected guests to another cluster.
 
-    A guest that fails does not stop the others. See :class:`Work`.
+    A guest that fails does not stop the others, unless a few fail with the same error. See :class:`Work`.
     """
 
     def __init__(
@@ -75,6 +76,7 @@ class RemoteMoves:
         self.queue: deque[RemoteMover] = deque()
         self.group: WorkGroup[int, RemoteMover] = WorkGroup(self.clock)
         self._printed: set[str] = set()
+        self._failures: list[str] = []
 
     def run(self) -> None:
         """Settle earlier moves, then check and move the remaining guests, and save the record."""
@@ -245,6 +247,7 @@ class RemoteMoves:
             rules = (rule for item in plan for rule in item.transfer.had.rules if rule.type == TOGETHER_OR_APART)
             self.debts.rules |= {rule.id: rule for rule in rules}
             self.source.session.retry(self.debts.lease)
+            self._failures.clear()
             self._drive(
                 RemoteMover(survey, self.debts, item.transfer, delete=delete, departure=item.departure) for item in plan
             )
@@ -284,9 +287,12 @@ class RemoteMoves:
             if error is not None:
                 row.problems.append(error.message)
             if row.task is not None and row.state == "moved":
-                self.report.show([mover.row("done", duration_s=row.duration_s, downtime_ms=row.downtime_ms)])
+                self.report.show(
+                    [mover.row("done", duration_s=row.duration_s, downtime_ms=row.downtime_ms, mirrored=True)]
+                )
             elif row.task is not None:
                 self.report.show([mover.row("failed", msg="the cause follows at the end")])
+                self._failures += row.problems[:1]
             if row.state == "moved" and not row.problems:
                 # It leaves the record now, so a run that is interrupted later must have said what was not rebuilt.
                 self._print(row)
@@ -297,6 +303,10 @@ class RemoteMoves:
             self.debts.keep_alive()
         while self.queue and len(self.group.items) < self.request.parallel:
             mover = self.queue.popleft()
+            if mover.transfer.vmid not in self.debts.open and keeps_failing(self._failures):
+                row = self.results.setdefault(mover.transfer.vmid, mover.result)
+                row.problems.append(f"It was not tried: {GIVEN_UP}.")
+                continue
             self.results[mover.transfer.vmid] = mover.result
             self.group.add(mover.transfer.vmid, mover)
 

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """``drain_storage``: several guests at a time, one disk per guest at a time, the biggest first.
 
-A guest that cannot be moved does not stop the others.
+A guest that cannot be moved does not stop the others, unless a few fail with the same error.
 """
 
 from __future__ import annotations
@@ -23,12 +23,14 @@ from ...checks.receiving_pool import HEADROOM, UNHEALTHY
 from ...checks.twins import LAST
 from ...checks.zfs import SNAPSHOTS_LOST, SNAPSHOTS_UNKNOWN
 from ...common.codec import serialize
+from ...common.failures import GIVEN_UP, keeps_failing
 from ...common.quantity import format_count
 from ...inputs.guests import select_guests
 from ...model.cluster.resources import Guest
 from ...model.guests.startup import STOP_TIMEOUT_S
 from ...model.moves.disk_move import DiskMove
 from ...model.verdicts.final_state import GuestStart, describe_failed_guests
+from ...planning.placement.cost import Cost, cost_of_copy
 from ...planning.storage.content import FoundVolume, VolumeRole
 from ...planning.storage.storage_drain import DrainOptions, DrainPlan, PlannedMove, plan_storage_drain
 from ...work.claims import Claims
@@ -146,6 +148,8 @@ def run(
         },
     }
     report.findings(item.as_dict() for item in findings)
+    if check:
+        report.show(_cost_of(move, request).row(move.guest, plan.storage, move.target) for move in plan.moves)
     if check or not moves:
         return result
     drain = StorageDrain(session, request, reading=reading, queue=moves, report=report)
@@ -270,7 +274,7 @@ class StorageDrain:
     _waits_for: str = ""
     _ended: list[Row] = field(default_factory=list)
     _moved: list[tuple[dict[str, Any], DiskMover]] = field(default_factory=list)
-    _lost: list[DiskWork] = field(default_factory=list)
+    _lost: dict[int, DiskWork] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
         self.asked_at = self.session.clock.monotonic()
@@ -284,9 +288,13 @@ class StorageDrain:
 
     @property
     def closed(self) -> bool:
-        """Whether the time in which moves may start has passed."""
+        """Whether no more moves start, because their time has passed or they keep failing."""
         limit = self.request.start_for
-        return limit is not None and self.session.clock.monotonic() - self.asked_at >= limit
+        return self.gives_up or (limit is not None and self.session.clock.monotonic() - self.asked_at >= limit)
+
+    @property
+    def gives_up(self) -> bool:
+        return keeps_failing(row["msg"] for row in self.done if row["vmid"] in self._lost and row["state"] == "failed")
 
     @property
     def changed(self) -> bool:
@@ -297,7 +305,7 @@ class StorageDrain:
     @property
     def rest(self) -> str:
         """Sentences that say what was not finished, and how to resume."""
-        works = [*self._lost, *(mover.work for mover in self.movers.items.values())]
+        works = [*self._lost.values(), *(mover.work for mover in self.movers.items.values())]
         return (
             f"Moves in progress continue, and {format_count(len(self.queue), 'move')} did not start. Run this again to"
             f" resume.{outcome.describe_stopped_guests(works)}"
@@ -350,7 +358,7 @@ class StorageDrain:
         work = mover.work
         base = _guest_row(work.guest, work.request.storage)
         if error is not None:
-            self._lost.append(work)
+            self._lost[work.guest.vmid] = work
             self._record_failure(
                 base, outcome.lost_disk_move_error(work, error) if isinstance(error, TransientError) else error
             )
@@ -382,7 +390,7 @@ class StorageDrain:
             ahead = busy | {move.guest.vmid for move in self.queue}
             ready = (move for move in self.queue if move.guest.vmid not in busy and ahead.isdisjoint(move.after))
             move = next(ready, None)
-            if move is None:
+            if move is None or self._is_link_taken(move):
                 return
             try:
                 self._start(move)
@@ -392,6 +400,12 @@ class StorageDrain:
                 self._waits_for = obstacle.what
                 return
             self.queue.remove(move)
+
+    def _is_link_taken(self, move: PlannedMove) -> bool:
+        """Return whether the move would copy beside another, although one of their guests is off for a long copy."""
+        copying = [mover.work for mover in self.movers.items.values() if mover.work.steps]
+        needs_link = _cost_of(move, self.request).needs_link
+        return bool(move.disks) and any(needs_link or work.cost.needs_link for work in copying)
 
     def _start(self, move: PlannedMove) -> None:
         """Check and claim a planned move, and create its mover; record a failure if it is refused."""
@@ -430,6 +444,10 @@ class StorageDrain:
             self.starts[guest.vmid] = read_guest_start(self.session, work)
         # The next poll starts it at once.
         self.movers.items[guest.vmid] = DiskMover(self.session, work, longest=LONG)
+
+
+def _cost_of(move: PlannedMove, request: StorageDrainRequest) -> Cost:
+    return cost_of_copy(move.bytes, move.bytes if move.stop else None, request.bwlimit)
 
 
 def _guest_row(guest: Guest, target: str) -> dict[str, Any]:
@@ -507,6 +525,8 @@ def _failure_message(drain: StorageDrain) -> str:
         return ""
     moved = sum(len(row["moves"]) for row in drain.done)
     more = f" (and {format_count(len(failed) - 1, 'more guest')})" if len(failed) > 1 else ""
+    if drain.gives_up and drain.queue:
+        more += f". {GIVEN_UP}, so {format_count(len(drain.queue), 'move')} did not start"
     return (
         f"{drain.request.storage} could not be drained: {failed[0]['msg'].rstrip('.')}{more}."
         f" {format_count(moved, 'disk')} moved. Fix the cause and run this again."

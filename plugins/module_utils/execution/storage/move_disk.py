@@ -101,6 +101,8 @@ def _carry_out(
     work = decision.work
     if work is not None:
         check_rights(session, work)
+        if check and work.step is not None:
+            report.show([work.cost.row(work.guest, str(work.step.disk.storage), work.request.storage)])
     if work is None or check:
         return result | {"old_disks": old_disk_rows(session, decision.guest, decision.config, decision.request)}
     work.afterwards = afterwards or work.afterwards

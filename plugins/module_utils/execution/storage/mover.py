@@ -86,6 +86,8 @@ class DiskMover:
     _seen: GuestConfig | None = None
     _power: StepRunner | None = None
     _had_agent: bool = False
+    _off_since: float | None = None
+    _downtime_s: float = 0.0
 
     @property
     def lines(self) -> list[str]:
@@ -115,6 +117,9 @@ class DiskMover:
             }
             for row in work.moves
         ]
+        if rows and work.over and self._downtime_s:
+            downtime = {"mode": "restart", "downtime_ms": 1000 * self._downtime_s}
+            rows.append({**rows[0], "disk": None, "duration_s": None, **downtime})
         doing = "waiting" if work.phase == "stop" and not work.is_stopping else _DOING.get(work.phase)
         if work.over or (step is None and doing is None):
             return rows
@@ -245,6 +250,7 @@ class DiskMover:
             session.clock.announce(warnings[0])
         work.warnings += warnings
         work.is_stopping = True
+        self._off_since = session.clock.monotonic()
         chosen_s = chosen_limit_s(parse_startup(config.startup), work.request.stop_timeout)
         try:
             now = yield from shut_down(cluster, work.guest, chosen_s)
@@ -267,6 +273,8 @@ class DiskMover:
         try:
             work.was_started = not (yield from cluster.ask(self._is_guest_running))
             warnings = yield from bring_back(cluster, work.guest, OwedStarts(Records(self.session)))
+            if self._off_since is not None:
+                self._downtime_s = self.session.clock.monotonic() - self._off_since
             booted = yield from await_boot(cluster, work.guest, NO_PROOFS, agent=self._had_agent, in_budget=False)
             warnings += booted.warnings
         except MobilityError as failure:

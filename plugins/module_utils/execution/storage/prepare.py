@@ -42,7 +42,7 @@ from ...planning.storage.offline_disks import keys_that_need_shutdown, with_offl
 from ...work.claims import Claim, Claims
 from ..changes import refuse_blocking
 from ..locate import find_guest, read_resources
-from ..move.admission import wait_if_space_is_unsure, waiting_if_others_block
+from ..move.admission import wait_for_free_links, wait_if_space_is_unsure, waiting_if_others_block
 from ..move.prepare import add_unmoved_guest_details
 from .facts import read_disk_moves, storage_places_for
 from .in_progress import (
@@ -149,7 +149,10 @@ def _decide(
     decision.work = work = DiskWork(
         guest,
         request,
-        [DiskStep(move.disk, move.format if guest.type == "qemu" else None, move.renamed) for move in moves],
+        [
+            DiskStep(move.disk, move.format if guest.type == "qemu" else None, move.renamed, bytes=move.data)
+            for move in moves
+        ],
         digest=config.digest,
         known=[task.upid for task in history],
     )
@@ -198,13 +201,15 @@ def admit_disks(
 ) -> DiskDecision:
     """Judge the moves in this task's turn, and claim them.
 
-    :raises MustWait: moves of others may take the space.
+    :raises MustWait: moves of others may take the space, or use the link.
     """
     node = find_guest(seen, request.guest).node
     with waiting_if_others_block(others, [node]):
         decision = decide_disks(session, request, seen, reading, others)
     shared = any(move.target.shared for move in decision.moves)
     wait_if_space_is_unsure(decision.findings, others, node, shared)
+    if decision.work is not None and decision.work.phase == "stop" and decision.work.cost.needs_link:
+        wait_for_free_links(decision.guest, node, others)
     claim_disks(claims, decision)
     return decision
 

@@ -11,6 +11,7 @@ from typing import Any
 from ...api.errors import MobilityError
 from ...model.cluster.resources import Guest
 from ...model.storage.disk import Disk
+from ...planning.placement.cost import Cost, cost_of_copy
 from .new_id import StorageIdChange
 from .request import DiskRequest
 
@@ -22,6 +23,7 @@ class DiskStep:
     :ivar disk: the disk as it was before the move.
     :ivar format: the format after the move; None for containers, where Proxmox VE decides.
     :ivar renamed: whether only the storage ID changes, and nothing is copied.
+    :ivar bytes: what is expected to be copied.
     :ivar offline: whether the disk of a running VM can only move after its shutdown. Such disks come last.
     :ivar task: the UPID of the task that moves the disk.
     :ivar asked_at: the time on the monotonic clock when the move was requested.
@@ -31,6 +33,7 @@ class DiskStep:
     disk: Disk
     format: str | None = None
     renamed: bool = False
+    bytes: int = 0
     offline: bool = False
     task: str | None = None
     adopted: bool = False
@@ -95,6 +98,13 @@ class DiskWork:
     def restarts(self) -> bool:
         """Whether the work shuts the guest down at some time, or starts it."""
         return self.restart or self.stops_later
+
+    @property
+    def cost(self) -> Cost:
+        """What the disks that have yet to move are expected to cost."""
+        size = sum(step.bytes for step in self.steps)
+        while_off = sum(step.bytes for step in self.steps if self.restart or step.offline)
+        return cost_of_copy(size, while_off if self.restarts else None, self.request.bwlimit)
 
     @property
     def off(self) -> bool:

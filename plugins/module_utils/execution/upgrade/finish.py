@@ -184,7 +184,7 @@ def abandon(task: UpgradeTask) -> dict[str, Any]:
         left.append(f"Not migrated back to the node in parentheses: {count}, {format_short_list(away, 30)}.")
     left += undo_changes(run.lease, task.report).warnings
     left += describe_changes(run.session, run.lease.record).values()
-    if waiting := run.progress.nodes_at(NodeStep.WAITING):
+    if waiting := run.progress.waiting:
         left.append(f"Not upgraded: {', '.join(waiting)}.")
     due = {name: rows for name in run.progress.owed if (rows := drain_hooks.guests_due_after_drain(run, name))}
     for name, rows in due.items():

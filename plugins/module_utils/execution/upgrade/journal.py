@@ -51,7 +51,7 @@ def add_facts(journal: dict[str, Any], facts: Mapping[str, Any]) -> None:
         stopped = {vmid: {**row, "state": "started again"} for vmid, row in stopped.items()}
     lists = {
         key: known.get(key, []) + [row for row in facts.get(key, ()) if row not in known.get(key, ())]
-        for key in ("misses", "packages", "kept_files", "notes")
+        for key in ("home", "misses", "packages", "kept_files", "notes")
     }
     known.update({**facts, **lists, "times": times, "moves": moves, "stopped": list(stopped.values())})
 

@@ -71,7 +71,7 @@ def drain_nodes(run: UpgradeRun, names: Sequence[str], plan: Plan | None) -> Non
             _drain(run, names, plan=as_one_step(plan, [step for step in plan.steps if step.node in names]))
             return
         except TaskFailed as error:
-            if error.details.get("casualties"):
+            if error.details.get("casualties") or any(row.get("cancelled") for row in error.details.get("moves", ())):
                 raise
             # A backup that started meanwhile may lock a guest for longer than a move waits.
             with guests_running_if_long(run):

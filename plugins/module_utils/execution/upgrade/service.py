@@ -53,7 +53,9 @@ def set_maintenance(run: UpgradeRun, name: str, active: bool, *, wait: bool = Tr
 
 
 def _note_moves(run: UpgradeRun, name: str, moves: Sequence[Mapping[str, Any]]) -> None:
-    """Give the report the guests that maintenance mode has moved away from the node."""
+    """Give the report the guests that HA has moved away from the node, or back to it."""
+    if back := [move for move in moves if move["source"] != name]:
+        run.note(name, home=back)
     if away := [move for move in moves if move["source"] == name]:
         gone = {move["vmid"] for move in away if move["state"] == "moved"}
         left = [item for item in run.journal["nodes"][name]["left"] if item["vmid"] not in gone]

@@ -87,7 +87,7 @@ def gather_role_facts(task: UpgradeTask) -> dict[str, Any]:
     choices = found.progress.choices if found else task.request.choices
     online = sorted((node.name for node in seen.nodes if node.online), key=natural_sort_key)
     selected = sorted((find_node(seen, name).name for name in choices.nodes), key=natural_sort_key) or online
-    waiting = found.progress.nodes_at(NodeStep.WAITING) if found else selected
+    waiting = found.progress.waiting if found else selected
     opened = found.progress.open if found else []
     nodes = list(found.progress.nodes) if found else selected
     needs = task.request.policy(choices, task.request.needs).needs

@@ -271,6 +271,12 @@ class DiskMove:
         return listed or self.disk.size or 0
 
     @property
+    def data(self) -> int:
+        """The bytes that are expected to be copied."""
+        used = self.volume.used if self.volume is not None and self.disk.base is None else None
+        return 0 if self.renamed else used or self.size
+
+    @property
     def _mirrored_to_thin_pool(self) -> bool:
         return self.running and self.disk.kind is DiskKind.DISK and self.target.can.filled_by_mirror
 

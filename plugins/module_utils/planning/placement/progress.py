@@ -16,8 +16,6 @@ from .plan import Move
 
 OPEN = WAITING, SYNCING, MOVING, ALONG = "waiting", "syncing", "moving", "along"
 MAINTENANCE, DONE, FAILED = "maintenance", "done", "failed"
-SAME_FAILURES = 3
-"""How many moves of a guest may fail with the same cause. Then the cause is not the target, and each try disturbs."""
 
 
 @dataclass(slots=True)
@@ -126,11 +124,3 @@ def initial_guest_states(entries: Collection[DrainMove], expected_to_run: Iterab
             # A guest may be off or paused for a moment while its move goes on.
             starts[entry.move.guest] = GuestStart(entry.guest, ran=False)
     return list(starts.values())
-
-
-def cause(sentence: str) -> str:
-    """Extract the cause from the message about a failed move."""
-    head, mark, rest = sentence.partition(" failed: ")
-    if mark and head.startswith(("The migration of ", "The move of ")):
-        sentence = rest
-    return sentence.partition(" (task UPID:")[0].rstrip(".")

@@ -15,6 +15,7 @@ from ...common.grouped import group_by_key
 from ...model.moves.move import Mode, MoveFacts
 from ...model.moves.storage_map import is_same_pool
 from .budgets import DisruptionBudget
+from .cost import cost_of_migration
 from .downtime import power_times
 from .estimate import HA_OVERHEAD, Estimate, Rates, estimate_move, seen_shutdown_s
 from .home import Homes
@@ -25,8 +26,6 @@ from .shutdowns import ha_limit_s, pending_keys
 
 _HA_LEAD = 2 / 3
 """The share of the HA manager's overhead that comes before the copying: it takes most of its time to begin."""
-_ALONE_S = 5.0
-"""Seconds of copying from which a guest that is off meanwhile does not share the link."""
 _CROWDED = 0.8
 """The share of a node's memory from which the order of its arrivals and departures is kept."""
 LAST = 8
@@ -108,8 +107,7 @@ def _restart_limits(item: PlacedGuest, budgets: Sequence[DisruptionBudget]) -> t
 
 def _needs_link(item: PlacedGuest, estimate: Estimate) -> bool:
     """Return whether a guest is off for long enough, while it is copied, that other moves should wait."""
-    restarts = item.judged.facts.mode is Mode.RESTART and item.how is How.REQUEST
-    return restarts and estimate.bytes > _ALONE_S * estimate.rate
+    return item.how is How.REQUEST and cost_of_migration(item.judged.facts, estimate).needs_link
 
 
 def _departures_to_await(began: Sequence[PlacedGuest], slots: Mapping[int, tuple[float, float]]) -> dict[int, set[int]]:
@@ -151,18 +149,16 @@ def schedule_moves(
     budgets: Sequence[DisruptionBudget] = (),
     *,
     homes: Homes | None = None,
-    least_downtime: bool = False,
 ) -> TimedMoves:
     """Estimate, order and schedule the moves of placed guests.
 
     :param first: ID of the first move.
     :param homes: the homes of the guests; None if each is at home.
-    :param least_downtime: whether a guest that is off while it is copied gets the links of its nodes to itself.
     """
     items = list(placed)
     estimates = {item.guest.vmid: estimate_move(item.judged.facts, rates) for item in items}
     ordered = order_moves(items, {vmid: found.seconds for vmid, found in estimates.items()})
-    alone = {item.guest.vmid for item in items if least_downtime and _needs_link(item, estimates[item.guest.vmid])}
+    alone = {item.guest.vmid for item in items if _needs_link(item, estimates[item.guest.vmid])}
     restarting = [item for item in items if item.judged.facts.mode is Mode.RESTART]
     boots = {item.guest.vmid: power_times(item.judged.facts.state, item.guest).boot_wait_s for item in restarting}
     down = _homes_that_go_down(items, homes or Homes())

@@ -243,7 +243,8 @@ def _describe_failed_moves(
     if not causes:
         return ""
     dead = {entry.move.label: entry for entry in entries if entry.stage == FAILED and entry.harm}
-    first, *others = sorted(causes, key=lambda label: label not in dead)
+    tried = {entry.move.label for entry in entries if entry.started}
+    first, *others = sorted(causes, key=lambda label: (label not in dead, label not in tried))
     headline = f"{', '.join(goal.nodes)} is not empty" if left else "Some guests were not migrated"
     if dead and not left:
         headline = "Not all guests have survived their migrations"

@@ -184,6 +184,11 @@ class UpgradeProgress:
         return [name for name, node in self.nodes.items() if node.open]
 
     @property
+    def waiting(self) -> list[str]:
+        """The nodes that are still to be upgraded, also those that an earlier run has failed on and released."""
+        return [name for name, node in self.nodes.items() if node.step is NodeStep.WAITING]
+
+    @property
     def failed(self) -> list[str]:
         return [name for name, node in self.nodes.items() if node.failure]
 

@@ -350,7 +350,6 @@ class UpgradeSimulation:
             self.time,
             budgets,
             homes=Homes(self.homes, emptied),
-            least_downtime=self.policy.pinned is Pinned.AUTO,
         )
         if self.policy.upgrading:
             # The next step may take guests of another home down.
