@@ -30,7 +30,7 @@ storages:
   zfs2: {type: zfspool, pool: tank, content: "images,rootdir", nodes: [pve2], size: 1T}
 
 guests:
-  100: {node: pve1, name: accounts, memory: 2G, disk: "local-lvm:8G", iso: "local:iso/virtio-win.iso"}
+  100: {node: pve1, name: accounts, memory: 2G, disk: "local-lvm:8G", iso: "local:iso/virtio-win.iso", agent: 1}
   101: {node: pve1, name: erp, memory: 2G, disk: "tank:8G"}
   102: {node: pve1, name: wiki, memory: 1G, disk: "tank:4G", snapshots: [before-update]}
   103: {node: pve1, name: licence, memory: 1G, disk: "local-lvm:8G", usb0: "host=0529:0001"}

@@ -68,6 +68,7 @@ options:
         target's ID of the same pool. Otherwise it uses a restart migration for a VM. Only the rest is shut down. A
         return undoes these steps. See R(Make your guests movable,ansible_collections.pve.mobility.docsite.movable).
       - A guest that is locked or paused cannot be shut down, so V(stop) and V(auto) fail for it as V(fail) does.
+      - V(auto) also fails if only a fault of the cluster holds a guest, such as an inactive storage on the target.
     type: str
     choices: [fail, auto, stop, skip]
     default: fail

@@ -29,8 +29,8 @@ notes:
     and C(Datastore.AllocateSpace) on the target storages. With O(sync_first) C(VM.Replicate) on the guest. With
     C(Datastore.Audit) on the storages of local disks, an error can also say whether a disk was left behind. For a
     O(proof) inside a VM C(VM.GuestAgent.Unrestricted), and for O(trim) C(VM.GuestAgent.FileSystemMgmt). To eject
-    an ISO, C(VM.Config.CDROM), and C(Sys.Audit) on the VM to see whether it has locked the tray. For the restart
-    migration of a VM, C(VM.PowerMgmt), and if it is HA-managed C(Sys.Console) on C(/)."
+    an ISO, C(VM.Config.CDROM), and C(Sys.Audit) and C(VM.GuestAgent.Audit) on the VM to see whether it is mounted.
+    For the restart migration of a VM, C(VM.PowerMgmt), and if it is HA-managed C(Sys.Console) on C(/)."
   - Only with C(Sys.Modify) on C(/nodes/{node}) can it cancel a migration of the HA manager that hangs.
   - The checks before a migration are those of M(pve.mobility.preflight) with the default thresholds. Checks that need
     data the user may not read are skipped. The finding C(not-judged) lists the missing privileges.

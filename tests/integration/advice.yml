@@ -48,6 +48,7 @@ checks/locks.py:
   pct unmount: test_advice_guests::test_a_refused_move[mounted]
   qm|pct unlock: test_advice_guests::test_a_refused_move[vm-lock] test_advice_guests::test_a_refused_move[ct-lock]
 checks/media.py:
+  qm set: test_advice_guests::test_a_locked_iso_without_an_agent
   qm set --revert: test_advice_guests::test_a_refused_move[pending-image]
 checks/migration_network.py:
   ifup …: test_real_networks::test_an_address_that_is_not_in_effect_is_refused_until_the_printed_command_has_run

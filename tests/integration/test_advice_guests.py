@@ -10,6 +10,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blo
 from ansible_collections.pve.mobility.plugins.module_utils.execution.guest.closing import run_with_closing_look
 from ansible_collections.pve.mobility.plugins.module_utils.execution.locate import read_resources
 from ansible_collections.pve.mobility.plugins.module_utils.model.verdicts.final_state import GuestStart
+from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.plan import drain_lines
 from tests.helpers.by_token import fails, sh, succeeds
 from tests.helpers.client import Lab
 from tests.helpers.inprocess import LabSession, reading
@@ -240,6 +241,14 @@ def test_a_refused_move(case):
     if event is not None:
         event(lab)
     paste(lab, "pve1", printed(fails(lab, "migrate", **MOVE), beginning))
+    assert succeeds(lab, "migrate", **MOVE)["moved"]
+
+
+def test_a_locked_iso_without_an_agent():
+    lab = start(iso="local:iso/debian.iso")
+    plan = succeeds(lab, "drain", node="pve1", pinned="auto", check=True)["plan"]
+    assert [stay["fate"] for stay in plan["stays"]] == ["stop"]
+    paste(lab, "pve1", printed("\n".join(line for line, _colour in drain_lines(plan)), "qm set"))
     assert succeeds(lab, "migrate", **MOVE)["moved"]
 
 

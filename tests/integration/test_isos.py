@@ -7,7 +7,7 @@ from __future__ import annotations
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import MobilityError
-from ansible_collections.pve.mobility.plugins.module_utils.model.moves.discs import parse_tray_locks
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.discs import parse_disc_mounted, parse_tray_locks
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import Report
 from ansible_collections.pve.mobility.plugins.plugin_utils.reports.maintenance import write_drain
 from tests.helpers import by_token
@@ -19,6 +19,7 @@ from tests.integration.ways_case import DISC, WITH_DISC, hardware, start
 AUTO = {"node": "pve1", "pinned": "auto"}
 VM = WITH_DISC | {"boot": "order=scsi0;ide2;net0"}
 MIB = 2**20
+SIGHT = (("/vms", "Sys.Audit"), ("/vms", "VM.GuestAgent.Audit"))
 
 
 def ids(result):
@@ -41,11 +42,11 @@ def with_counters(lab, from_iso, from_disk):
 
 @pytest.fixture(name="old_token")
 def token_of_earlier_releases(monkeypatch):
-    """Take from tokens what shows the tray."""
+    """Take from tokens what shows the tray and the mounts."""
     grant = by_token.grant
 
     def without_monitor(lab, rights):
-        return grant(lab, [right for right in rights if right != ("/vms", "Sys.Audit")])
+        return grant(lab, [right for right in rights if right not in SIGHT])
 
     monkeypatch.setattr(by_token, "grant", without_monitor)
 
@@ -75,6 +76,28 @@ def test_an_old_token_asks_the_shell_or_keeps_what_may_be_the_system(shells, mou
     result = task(lab, "migrate", guest=101, target="pve2", eject=True, features=["everyday"], shells=shells)
     assert ("local-media" in ids(result)) != is_ejected, result.get("msg")
     assert hardware(lab)[101][:3] == (("pve2", True, "none") if is_ejected else ("pve1", True, DISC))
+
+
+@pytest.mark.parametrize(
+    ("inside", "is_ejected"),
+    [
+        ({}, True),
+        ({"agent": 0}, False),
+        ({"guest_agent": False}, False),
+        ({"reading": ["ide2"]}, False),
+        ({"agent": 0, "udev": False}, True),
+        ({"ostype": "win11"}, True),
+    ],
+)
+def test_only_the_agent_and_the_counters_together_overrule_a_lock(inside, is_ejected):
+    lab = start({101: VM | inside})
+    result = task(lab, "migrate", guest=101, target="pve2", eject=True, features=["migrate", "eject"], shells=False)
+    assert hardware(lab)[101][:3] == (("pve2", True, "none") if is_ejected else ("pve1", True, DISC)), result
+
+
+@pytest.mark.parametrize("result", [None, [], ["sr0"], {"error": {}}, [{"mountpoint": "D:\\", "type": "CDFS"}]])
+def test_an_answer_without_mounts_of_unix_proves_nothing(result):
+    assert parse_disc_mounted({"result": result}) is None
 
 
 def test_an_iso_that_is_mounted_after_the_plan_stays_in(tmp_path):

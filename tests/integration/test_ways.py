@@ -324,7 +324,7 @@ def test_migrate_restarts_a_vm_on_request(guests):
 
 @pytest.mark.parametrize("guests", [[103], [103, 104]])
 def test_a_failed_migrate_leaves_the_vm_as_it_was(guests):
-    vm = {"disk": "local-lvm:4G", "iso": DISC}
+    vm = {"disk": "local-lvm:4G", "iso": DISC, "agent": 1}
     lab = start({103: vm, 104: vm})
     before = hardware(lab)
     lab.cluster.faults.add({"task": "qmigrate", "phase": "disks", "effect": {"fail": "broken pipe"}})

@@ -17,7 +17,7 @@ STORAGES = {
     "tank": POOL | {"nodes": ["pve1"]},
     "zfs2": POOL | {"nodes": ["pve2"]},
 }
-WITH_DISC = {"disk": "nas:1G", "iso": DISC}
+WITH_DISC = {"disk": "nas:1G", "iso": DISC, "agent": 1}
 ON_POOL = {"disk": "tank:1G"}
 OTHER_VENDOR = {"disk": "nas:1G", "cpu": "host"}
 WITH_SNAPSHOT = {"disk": "tank:1G", "snapshots": ["old"]}

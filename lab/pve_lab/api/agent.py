@@ -49,6 +49,23 @@ def interfaces(call: Call) -> Sim:
     return {"result": [_interface("lo", ["127.0.0.1/8"]), *([_interface("eth0", own)] if own else [])]}
 
 
+@route("GET", "/nodes/{node}/qemu/{vmid}/agent/get-fsinfo", NODE, VMID, permission=_ASK, protected=True)
+def file_systems(call: Call) -> Sim:
+    """Linux lists what it has mounted, and Windows each disc in a drive."""
+    yield from _agent(call)
+    config, traits = call.cluster.config(entry(call)).current, call.cluster.trait(int(call["vmid"]))
+    loaded = [key for key, value in sorted(config.items()) if ":iso/" in value]
+    if config.get("ostype", "").startswith("w"):
+        rows = [("Volume", "C:\\", "NTFS")]
+        rows += [("Volume", f"{chr(ord('D') + number)}:\\", "CDFS") for number in range(len(loaded))]
+    else:
+        rows = [("sda1", "/", "ext4")]
+        rows += [
+            (f"sr{number}", f"/mnt/{key}", "iso9660") for number, key in enumerate(loaded) if key in traits.mounted
+        ]
+    return {"result": [{"name": name, "mountpoint": path, "type": kind, "disk": []} for name, path, kind in rows]}
+
+
 def _interface(name: str, addresses: list[str]) -> dict[str, Any]:
     rows = [
         {"ip-address": str(item.ip), "ip-address-type": f"ipv{item.version}", "prefix": item.network.prefixlen}

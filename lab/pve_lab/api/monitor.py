@@ -9,7 +9,6 @@ import re
 from pve_lab.api.qemu import NODE, VMID, entry
 from pve_lab.errors import Die
 from pve_lab.http.router import Call, Param, route
-from pve_lab.pve.traits import Traits
 
 
 def _may_ask(call: Call) -> None:
@@ -27,16 +26,18 @@ def monitor(call: Call) -> str:
         return f"ERROR: VM {guest.vmid} not running\n"
     config, traits = call.cluster.config(guest).current, call.cluster.trait(guest.vmid)
     drives = [key for key in sorted(config) if re.fullmatch(r"(ide|sata|scsi|virtio)\d+", key)]
-    return "\r\n".join(_describe_drive(key, config[key], traits) for key in drives)
+    # udev locks the tray of each drive with a medium (systemd, 60-cdrom_id.rules).
+    locked = drives if config.get("ostype") == "l26" and traits.udev else traits.mounted
+    return "\r\n".join(_describe_drive(key, config[key], key in locked) for key in drives)
 
 
-def _describe_drive(key: str, value: str, traits: Traits) -> str:
+def _describe_drive(key: str, value: str, is_locked: bool) -> str:
     volid, is_cdrom = value.partition(",")[0], "media=cdrom" in value
     is_empty = volid == "none"
     medium = "[not inserted]" if is_empty else f"{volid} (throttle{', read-only' if is_cdrom else ''})"
     lines = [f"drive-{key}: {medium}", f"    Attached to:      {key}"]
     if is_cdrom:
-        lock = "locked" if key in traits.mounted and not is_empty else "not locked"
+        lock = "locked" if is_locked and not is_empty else "not locked"
         lines.append(f"    Removable device: {lock}, tray closed")
     if not is_empty:
         lines.append("    Cache mode:       writeback")

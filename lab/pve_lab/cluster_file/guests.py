@@ -386,7 +386,7 @@ class GuestReader:
             spec.size("memory_used"), spec.rate("dirty_rate", base.dirty_rate), spec.size("working_set"), shutdown,
             spec.number("cpu_load", base.cpu_load), boot, spec.flag("guest_agent", True), spec.names("failing"),
             spec.flag("bootable", True), spec.names("reading"), spec.names("addresses"), spec.names("mounted"),
-            spec.size("memory_shared", 0), spec.size("memory_standby", 0),
+            spec.size("memory_shared", 0), spec.size("memory_standby", 0), spec.flag("udev", True),
         )  # fmt: skip
         if traits != base:
             self._cluster.traits[guest.vmid] = traits
@@ -396,7 +396,7 @@ KINDS = {"vm": "qemu", "qemu": "qemu", "ct": "lxc", "lxc": "lxc"}
 SHORT_FORMS = frozenset(
     "type node name config disk disks efidisk tpm iso cloudinit clone_of template running snapshots pending net tags "
     "memory memory_used memory_shared memory_standby dirty_rate write_rate working_set shutdown boot_time bootable "
-    "guest_agent failing reading mounted addresses cpu_load ha replicate "
+    "guest_agent failing reading mounted udev addresses cpu_load ha replicate "
     "lock".split()
 )
 

@@ -21,6 +21,7 @@ class Traits:
     :ivar bootable: there is a system on its disks. :ivar reading: the drives whose disc it keeps reading.
     :ivar addresses: the IP addresses that it has given itself, and that only its agent tells.
     :ivar mounted: the drives whose ISO it has mounted, which locks their trays.
+    :ivar udev: as a Linux VM, it locks the tray of each drive that has an ISO.
     :ivar memory_shared: bytes of ``memory_used`` that KSM can merge away.
     :ivar memory_standby: bytes of ``memory_used`` that it reports as free, as Windows does with its cache.
     """
@@ -39,6 +40,7 @@ class Traits:
     mounted: list[str] = field(default_factory=list)
     memory_shared: int = 0
     memory_standby: int = 0
+    udev: bool = True
 
 
 DEFAULT = Traits()

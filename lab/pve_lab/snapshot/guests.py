@@ -42,6 +42,7 @@ class Guests:
         self._notes = notes
         self._observed = observed
         self._now = source.now
+        self._shared = {row.text("name", ""): row.size("memory_shared", 0) for row in source.rows("node_facts")}
         configs = _by_vmid(source, "guest_configs")
         processes = _by_vmid(source, "running")
         for vmid, guest in _by_vmid(source, "guests").items():
@@ -89,7 +90,7 @@ class Guests:
             row["config"] = print_guest_config(GuestConfig(current, pending, snapshots=dated))
         row["running"] = self._process(guest, process)
         if row["running"] is not False:
-            row |= self._activity(vmid, node, guest)
+            row |= self._activity(vmid, kind, node, guest)
         self.rows[vmid] = row
 
     def _process(self, guest: Map, process: Map | None) -> Any:
@@ -103,12 +104,18 @@ class Guests:
                 found[key] = value
         return found or True
 
-    def _activity(self, vmid: int, node: str, guest: Map) -> dict[str, Any]:
-        memory = guest.size("memhost") or guest.size("mem")
-        self.memory[node] = self.memory.get(node, 0) + (memory or 0)
+    def _activity(self, vmid: int, kind: str, node: str, guest: Map) -> dict[str, Any]:
+        on_host = guest.size("memhost", 0)
+        memory = max(on_host, guest.size("mem", 0), guest.size("least_mem", 0))
+        # Proxmox VE 8 does not tell whose pages are shared.
+        held = on_host or memory // 2
+        shared = min(memory - held, self._shared.get(node, 0)) if kind == "qemu" else 0
+        self._shared[node] = self._shared.get(node, 0) - shared
+        self.memory[node] = self.memory.get(node, 0) + memory - shared
         found = {
             "memory_used": memory or None,
-            "dirty_rate": self._observed.dirty_rate(vmid, memory or 0),
+            "memory_shared": shared or None,
+            "dirty_rate": self._observed.dirty_rate(vmid, memory),
             "write_rate": guest.integer("write_rate"),
         }
         return without_empty(found)

@@ -28,6 +28,8 @@ def nodes(source: Source, notes: Notes, observed: Observed, guests: Guests) -> d
     for name, item in _in_order(source):
         own = facts.get(name) or Map(item.where, {})
         found[name] = _node(own, len(found) + 1) | _alive(item, own, guests.memory.get(name, 0))
+        if (arch := item.text("arch", "x86_64")) != "x86_64":
+            found[name].setdefault("cpu", {})["arch"] = arch
     _fill_in(found)
     _links(found, notes, observed)
     if not any("updates" in node for node in found.values()):

@@ -56,14 +56,13 @@ def check_memory(move: MoveFacts) -> Iterator[Finding]:
         return
     after = replace(move.state.memory_of(target), guests=present + need)
     evidence: dict[str, Any] = {"node": target.name, "needs": need.memory, "has": target.maxmem}
+    evidence |= {"promised": present.least, "used": present.held}
     if after.left < 0:
         users = "its guests, with those being migrated there," if move.arriving else "its guests"
         yield MEMORY.found(
             f"{guest.label} would fill the memory of {target.name} to {after.percent(after.needed)} %: it uses"
-            f" {format_size(need.used)}, {users} use {format_size(present.used)}, and the node itself needs"
+            f" {format_size(need.used)}, {users} use {format_size(present.held)}, and the node itself needs"
             f" {format_size(after.own)} of {format_size(after.total)}",
-            promised=present.least,
-            used=present.used,
             **evidence,
         ).unsure("guests may share pages, and the node may have swap")
         return
@@ -74,32 +73,27 @@ def check_memory(move: MoveFacts) -> Iterator[Finding]:
             f" {target.name} would be in use, unless {format_size(facts.assumed_cache)} there are its ZFS cache, which"
             " it does not report",
             severity=Severity.WARN,
-            promised=present.least,
-            used=present.used,
             **evidence,
         )
         return
-    if max(present.least, present.used) + need.memory > target.maxmem:
+    if max(present.least, present.held) + need.memory > target.maxmem:
         # Assigning more than there is does no harm as long as it is not used.
         assigned = after.percent(after.guests.memory)
         yield MEMORY.found(
             f"with {guest.label}, {assigned} % of the memory of {target.name} would be assigned, and"
             f" {after.percent(after.needed)} % in use",
             severity=Severity.WARN,
-            promised=present.least,
-            used=present.used,
             **evidence,
         )
         return
-    used = after.own + present.used
+    used = after.own + present.held
     worst = max(present.memory, used) + need.memory
     if worst > target.maxmem * (1 - move.thresholds.memory_headroom / 100):
+        evidence |= {"promised": present.memory, "used": used}
         what = "assigned" if present.memory >= used else "in use"
         yield HEADROOM.found(
             f"with {guest.label}, {after.percent(worst)} % of the memory of {target.name} would be {what}, but"
             f" {move.thresholds.memory_headroom:g} % should stay free",
-            promised=present.memory,
-            used=used,
             headroom=move.thresholds.memory_headroom,
             **evidence,
         )

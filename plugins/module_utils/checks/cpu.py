@@ -9,10 +9,11 @@ from collections.abc import Iterator
 from ..common.quantity import format_short_list
 from ..model.cluster.node_facts import Cpu
 from ..model.guests.guest_config import CpuType
-from ..model.moves.move import MoveFacts
+from ..model.moves.move import Mode, MoveFacts
 from .cpu_models import PASSES_THROUGH, lost_features, required_cpu_flags
 from .finding import Finding, Kind, Severity
 
+ARCH = Kind("cpu-arch", Severity.BLOCK, "choose a target with the same CPU architecture")
 VENDOR = Kind("cpu-vendor", Severity.BLOCK, "use a restart migration (mode=restart)")
 FLAGS = Kind(
     "cpu-flags",
@@ -27,14 +28,26 @@ CUSTOM = Kind(
 )
 _ANY_VENDOR = ("x86-64-v", "kvm", "qemu", "custom-")
 """CPU types that can be meant for mixed clusters. Live moves between vendors often work with them."""
+_HOST_ARCH = {"amd64": "x86_64", "i386": "x86_64", "arm64": "aarch64", "armhf": "aarch64"}
+"""The architecture of the nodes that run a container, by its ``arch``."""
 
 
 def check_cpu_compatibility(move: MoveFacts) -> Iterator[Finding]:
-    """Report differences between the processors of both nodes that could break the VM.
+    """Report differences between the processors of both nodes that could break the guest.
 
     Containers have no CPU type.
     """
-    config = move.config
+    config, node = move.config, move.state.node(move.guest.node)
+    native = _HOST_ARCH.get(config.arch) if config is not None else None
+    if node is not None and move.target.arch not in (node.arch, native):
+        yield ARCH.found(
+            f"{move.guest.label} is on an {node.arch} node, and would not run on {move.target.name}, which is"
+            f" {move.target.arch}",
+            severity=Severity.WARN if move.mode is Mode.OFFLINE else None,
+            node=move.target.name,
+            architectures={node.name: node.arch, move.target.name: move.target.arch},
+        )
+        return
     source, target = move.state.facts(move.guest.node), move.state.facts(move.target.name)
     if config is None or config.cpu is None or not config.kvm or target is None or target.cpu is None:
         return

@@ -95,7 +95,7 @@ SCOPE_CHECKS: tuple[ScopeCheck, ...] = (
 )
 """Checks of the cluster, its nodes, and guests, whatever their target."""
 
-HARMS = frozenset(kind.id for kind in (cpu.VENDOR, capacity.MEMORY, space.SPACE_UNSURE, thin_pools.METADATA))
+HARMS = frozenset(kind.id for kind in (cpu.ARCH, cpu.VENDOR, capacity.MEMORY, space.SPACE_UNSURE, thin_pools.METADATA))
 """Warnings that a move may harm the guest or its neighbours. No such move is made only to repair a placement rule."""
 RISKS = HARMS | {
     kind.id for kind in (cpu.HOST, disk_size.SIZE, network.BRIDGE, migration_network.NO_ADDRESS, migration_network.MANY)
@@ -107,6 +107,7 @@ PREVENTS_START = frozenset(
     for kind in (
         nodes.OFFLINE,
         releases.MACHINE,
+        cpu.ARCH,
         cpu.FLAGS,
         capacity.TOO_BIG,
         capacity.TOO_MANY,

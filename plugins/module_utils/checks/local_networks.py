@@ -87,15 +87,25 @@ def _check_strangers(
 
 
 def check_uplinks(move: MoveFacts) -> Iterator[Finding]:
-    """Report devices whose bridge ends at the target, and lacks the ports or the gateway that it has on the source."""
+    """Report devices whose bridge on the target lacks the ports or the gateway that it has on the source."""
     state, guest, target = move.state, move.guest, move.target.name
     if move.homeward or move.mode is Mode.OFFLINE or guest.node == target:
         return
     for nic in connected_nics(state, guest):
         name = nic.bridge or ""
         if not ends_at_node(state, target, name):
-            continue
-        if ends_at_node(state, guest.node, name):
+            for gateway in _gateways_left_behind(move, nic):
+                yield UPLINK.found(
+                    f"the gateway of {guest.label} ({gateway}) is an address of {guest.node}, so the guest is cut off"
+                    f" whenever {guest.node} is down",
+                    "plan for that downtime, or give it a gateway that does not depend on one node",
+                    severity=Severity.WARN,
+                    node=target,
+                    device=nic.key,
+                    bridge=name,
+                    addresses=[gateway],
+                )
+        elif ends_at_node(state, guest.node, name):
             yield from _check_gateway(move, nic)
         elif (bridge := state.interface(guest.node, name)) is not None and bridge.ports:
             found = UPLINK.found(
@@ -107,6 +117,15 @@ def check_uplinks(move: MoveFacts) -> Iterator[Finding]:
                 bridge=name,
             )
             yield found.unsure(_HIDDEN_PORTS)
+
+
+def _gateways_left_behind(move: MoveFacts, nic: Nic) -> list[str]:
+    """Return the guest's configured gateways that its node has in the network of a device, and the target has not."""
+    if move.config is None or not move.config.gateways:
+        return []
+    here = bare_addresses(node_addresses(move.state, move.guest.node, nic))
+    there = bare_addresses(node_addresses(move.state, move.target.name, nic))
+    return sorted(here.intersection(move.config.gateways) - there)
 
 
 def _check_gateway(move: MoveFacts, nic: Nic) -> Iterator[Finding]:
@@ -137,7 +156,7 @@ def _check_gateway(move: MoveFacts, nic: Nic) -> Iterator[Finding]:
     found = UPLINK.found(
         f"{start}: {target} does not have {join_with_and(gone)}, which may be its gateway",
         f"give {nic.bridge} the same address on {target}, or connect the network between nodes",
-        severity=Severity.WARN if is_harmless else None,
+        severity=Severity.WARN if is_harmless and not _gateways_left_behind(move, nic) else None,
         node=target,
         device=nic.key,
         bridge=nic.bridge,

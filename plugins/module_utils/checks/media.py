@@ -36,6 +36,7 @@ def check_local_media(move: MoveFacts) -> Iterator[Finding]:
         remedy = f"eject it ({drive}: none), or use an image on shared storage"
         if move.eject and move.config is not None and (why := why_disc_stays(move.config, drive)):
             what += f", and stays in: {why}"
+            remedy = how_to_eject(move, drive)
         snapshots = ", ".join(disk.snapshots)
         evidence: dict[str, Any] = {}
         if snapshots and disk.attached:
@@ -57,6 +58,12 @@ def check_local_media(move: MoveFacts) -> Iterator[Finding]:
             storage=disk.storage if disk.volid != "cdrom" else None,
             volid=disk.volid,
         )
+
+
+def how_to_eject(move: MoveFacts, drive: str) -> str:
+    """Return the remedy for an ISO of which only a person can tell whether its VM needs it."""
+    command = f"qm set {move.guest.vmid} --{drive} none,media=cdrom"
+    return f"if the VM does not need the ISO, eject it on {move.guest.node} ({command})"
 
 
 def check_cloudinit_name(move: MoveFacts) -> Iterator[Finding]:

@@ -155,6 +155,7 @@ def _report_missing_bridge(
         device=nic.key,
         bridge=nic.bridge,
         bridges=sorted(there),
+        inactive=is_inactive,
     )
     # The API asks the kernel whether a listed bridge is active, and Proxmox VE itself keeps a VNet to its zone.
     yield missing if is_inactive or is_vnet else _adjust_if_unsure(move, missing)

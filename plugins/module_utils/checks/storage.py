@@ -14,6 +14,7 @@ from ..model.moves.volume_transfer import VolumeTransfer
 from ..model.storage.disk import DiskKind
 from ..model.storage.storages import DISK_CONTENT, Storage, accepted_disk_content, storage_aliases
 from .finding import Finding, Kind, Severity
+from .media import how_to_eject
 from .scope import Scope
 from .storage_ids import other_id_on
 
@@ -120,8 +121,11 @@ def _not_on_target_finding(move: MoveFacts, name: str, why: str, keys: Sequence[
     if other_id is not None:
         evidence["other_id"] = other_id
         alternative = alternative.replace(":OTHER", f":{other_id}")
+    iso_stays = _why_discs_stay(move, keys)
     if why == _DISABLED:
         remedy = f"enable storage {name}"
+    elif iso_stays and len(keys) == 1:
+        remedy = how_to_eject(move, keys[0])
     elif other_id is not None:
         remedy = f"{target} has that pool as {other_id}: {alternative}, or use one ID on both nodes"
     elif storage is not None and storage.can.node_local and not _has_storage_of_type(move, storage.type):
@@ -129,7 +133,7 @@ def _not_on_target_finding(move: MoveFacts, name: str, why: str, keys: Sequence[
     else:
         remedy = f"add {move.target.name} to the storage's nodes, or {alternative}"
     return NOT_ON_TARGET.found(
-        f"storage {name} is {why} {move.target.name}{_why_discs_stay(move, keys)}",
+        f"storage {name} is {why} {move.target.name}{iso_stays}",
         remedy,
         node=move.target.name,
         storage=name,

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Hashable, Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Any, TypeVar
 
@@ -20,7 +20,7 @@ from .cluster.memory import Load, NodeMemory, own_need
 from .cluster.move_failure import FailedMove
 from .cluster.node_facts import NodeFacts
 from .cluster.options import ClusterOptions
-from .cluster.resources import Guest, Node
+from .cluster.resources import Guest, Node, with_least_memory
 from .cluster.running import RunningTask, RunningVm
 from .cluster.unknown import Unknown
 from .cluster.votes import Votes
@@ -37,10 +37,10 @@ from .replication.replica_evidence import ReplicaEvidence
 from .software.release import GUEST_IDENTITY, parse_version
 from .storage.storages import SeenVolume, Storage, StorageStatus
 
-SCHEMA = 6
+SCHEMA = 7
 """The version of a snapshot's shape. It grows when a reader of the old shape would misunderstand the new one.
 
-Schemas 1 to 5 lack only fields that have defaults.
+Schemas 1 to 6 lack only fields that have defaults.
 """
 
 PARTS: dict[str, tuple[str, ...]] = {
@@ -338,8 +338,12 @@ class ClusterState:
         own = facts.memory_own
         if own is None:
             # Snapshots before format 6 lack it.
-            own = own_need(facts, self.storages, total=node.maxmem, beside_guests=node.mem - load.used)
+            own = own_need(facts, self.storages, total=node.maxmem, beside_guests=node.mem - load.held)
         return NodeMemory(node.maxmem, own, load)
+
+    def with_least_memory(self, sizes: Mapping[int, int]) -> ClusterState:
+        """Return the state in which no guest counts for less than its bytes in ``sizes``."""
+        return replace(self, guests=with_least_memory(self.guests, sizes))
 
     def replicas_of(self, guest: Guest) -> frozenset[str]:
         """Return the other nodes to which a guest is replicated, except by jobs that are being removed."""
@@ -368,7 +372,12 @@ class ClusterState:
     def loads(self) -> Mapping[str, Load]:
         """The memory and CPUs assigned to the running guests of each node."""
         nodes = {node.name for node in self.nodes} | {guest.node for guest in self.guests}
-        return {node: Load.total(self.load_of(guest.vmid) for guest in self.guests_on(node)) for node in nodes}
+        found = {}
+        for node in nodes:
+            facts = self.facts(node)
+            loads = (self.load_of(guest.vmid) for guest in self.guests_on(node))
+            found[node] = Load.total(loads, facts.memory_shared if facts is not None else 0)
+        return found
 
     @cached_property
     def local_sizes(self) -> Mapping[int, int]:

@@ -24,6 +24,7 @@ from .placement.affinity import Affinity, is_running
 from .placement.bounds import cheapest_moves, seconds_at_least
 from .placement.budgets import budget_problems, budgets_of
 from .placement.capacity import NO_MEMORY
+from .placement.causes import CLUSTER_FAULT
 from .placement.choice import log_choices
 from .placement.estimate import Rates
 from .placement.home import Homes
@@ -196,9 +197,7 @@ def _why_guest_stays(placing: TargetSearch, held: HeldGuest) -> list[Finding]:
     if STAY in held.why.ids:
         return []
     if not placing.open_nodes:
-        to = placing.policy.to
-        others = [node for node in placing.state.nodes if node.name != placing.source]
-        return [no_target_finding(placing.source, [node for node in others if to is None or node.name in to])]
+        return [no_target_finding(placing.source, placing.other_nodes)]
     reasons = held.why.ranked
     nearest = find_node(placing.state, next(iter(reasons)))
     arriving = placing.arriving.get(nearest.name, frozenset())
@@ -221,6 +220,7 @@ def stay_of(held: HeldGuest, step: int, policy: Policy, cause: Finding | None = 
     """
     reason, guest = cause or held.why.first, held.guest
     why, remedy = reason.message, reason.remedy
+    ids, fault = held.why.ids, held.why.fault
     if _is_at_rest(guest):
         fate = Fate.STAYS
     elif not policy.pinned.shuts_down and guest.vmid not in policy.staying:
@@ -233,9 +233,12 @@ def stay_of(held: HeldGuest, step: int, policy: Policy, cause: Finding | None = 
         fate, why = Fate.HOLDS, f"it has a {guest.lock} lock, so it can neither migrate nor be shut down"
         found = (item for reasons in held.why.reasons.values() for item in reasons if item.id == locks.LOCKED.id)
         remedy = next((item.remedy for item in found), locks.lock_remedy(guest, guest.lock))
+    elif fault is not None and policy.pinned is Pinned.AUTO and is_running(guest):
+        fate, why, remedy = Fate.HOLDS, fault.message, fault.remedy
+        ids = (*ids, CLUSTER_FAULT)
     else:
         fate = Fate.STOP if is_running(guest) else Fate.STAYS
-    return replace(Stay.of(guest, step, why), fate=fate, findings=held.why.ids, remedy=remedy)
+    return replace(Stay.of(guest, step, why), fate=fate, findings=ids, remedy=remedy)
 
 
 def _is_at_rest(guest: Guest) -> bool:

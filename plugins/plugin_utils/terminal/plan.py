@@ -9,6 +9,7 @@ from typing import Any
 
 from ...module_utils.checks.finding import Severity
 from ...module_utils.checks.judge import move_kinds
+from ...module_utils.checks.media import LOCAL_MEDIA
 from ...module_utils.checks.restarts import PENDING
 from ...module_utils.common.grouped import group_by_key
 from ...module_utils.common.propstring import natural_sort_key
@@ -144,7 +145,10 @@ def _warnings(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
 
 
 def _shutdown_lines(rows: Sequence[Mapping[str, Any]]) -> Iterator[tuple[str, str | None]]:
-    """Yield the pending changes that these moves and stays apply, and what HA does to their guests."""
+    """Yield how to eject the ISOs of these moves and stays, their pending changes, and what HA does to them."""
+    for row in rows:
+        if row.get("fate") == "stop" and LOCAL_MEDIA.id in row["findings"]:
+            yield f"  {guest_label(row)}  {row['remedy']}", "yellow"
     pending = pending_lines(rows)
     yield from ((f"  {text}", "yellow") for text in pending[:ROWS])
     if len(pending) > ROWS:

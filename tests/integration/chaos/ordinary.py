@@ -79,7 +79,7 @@ def _draw_vm(dice: random.Random, node: str) -> dict[str, Any]:
     vm = {"node": node, "memory": f"{dice.choice((1, 2, 4))}G", "disk": f"{storage}:{size}G"}
     vm["shutdown"] = f"{dice.choice((3, 8, 20))}s"
     habits = (
-        (0.25, {"iso": DISC}),
+        (0.25, {"iso": DISC, "agent": 1}),
         (0.2, {"snapshots": ["before-update"]} if storage != "nas" else {}),
         (0.2, {"cpu": "host"}),
         (0.07, {"usb0": f"host={DONGLE}"}),

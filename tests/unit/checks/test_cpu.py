@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -29,7 +30,13 @@ def runs(kind: str | None, source: Cpu | None, target: Cpu | None, guest: Any = 
     return move(guest, lines, state={"node_facts": facts})
 
 
+def to_arch(arch: str) -> MoveFacts:
+    facts = move()
+    return replace(facts, target=replace(facts.target, arch=arch))
+
+
 FIXTURES = [
+    Fixture("cpu-arch", lambda: to_arch("aarch64"), lambda: to_arch("x86_64")),
     Fixture(
         "cpu-vendor", lambda: runs("x86-64-v2-AES", SKYLAKE, ROME), lambda: runs("x86-64-v2-AES", SKYLAKE, ICELAKE)
     ),

@@ -44,7 +44,7 @@ guests:
   103: {node: pve1, name: licence, ostype: win10, memory: 4G, disk: "local-lvm:60G", usb0: "host=0529:0001", tags: [windows]}
   104: {node: pve1, name: gitlab, memory: 8G, agent: 1, disk: "local-lvm:60G", snapshots: {before-update: {age: 40d}}}
   105: {node: pve2, name: mail, memory: 8G, agent: 1, disk: "zfs2:120G"}
-  106: {node: pve2, name: testbox, memory: 2G, disk: "local-lvm:32G", iso: "local:iso/debian-13.1.0-amd64-netinst.iso", onboot: 0}
+  106: {node: pve2, name: testbox, memory: 2G, disk: "local-lvm:32G", iso: "local:iso/debian-13.1.0-amd64-netinst.iso", agent: 1, onboot: 0}
   107: {node: pve3, name: monitoring, memory: 4G, cpu: host, agent: 1, disk: "local-lvm:50G"}
   108: {node: pve2, name: wiki, memory: 2G, agent: 1, disk: "zfs2:20G", snapshots: {pre-php8: {age: 200d}}}
   110: {node: pve1, name: web1, memory: 2G, agent: 1, disk: "nas:20G", ha: true, tags: [web]}

@@ -20,7 +20,7 @@ from ...inputs.guests import select_guests
 from ...model.cluster.resources import Guest
 from ...model.guests.placement import Placement
 from ...model.moves.move import Mode
-from ...model.records.record import cordoned_nodes, with_cordons
+from ...model.records.record import cordoned_nodes, planned_memory, with_cordons
 from ...model.records.recovery import dead_node_remedy
 from ...model.state import ClusterState
 from ...model.verdicts.pending_undo import owed_starts
@@ -225,7 +225,9 @@ def planning_snapshots(work: DrainRecord, may_move: Callable[[Guest], bool]) -> 
             # A container that is off for its move is waited for, unlike one that is down.
             moving = InFlightReader(work.session).read(seen, (), own=few_configs)
             state = replace(state, guests=moving.corrected(seen).guests)
-        yield replace(state, nodes=with_cordons(state.nodes, cordoned_nodes(work.records.all())))
+        records = work.records.all()
+        state = state.with_least_memory(planned_memory(records))
+        yield replace(state, nodes=with_cordons(state.nodes, cordoned_nodes(records)))
 
 
 def _is_conclusive(plan: Plan, state: ClusterState) -> bool:

@@ -18,7 +18,14 @@ from ...common.ignoring import ignoring, log_ignored
 from ...model.cluster.resources import Guest
 from ...model.moves.move import changes_by_move
 from ...model.records.guest_changes import merge_changes
-from ...model.records.record import RESTORED, RecordedGuest, WorkRecord, merge_recorded_guests, printable_line
+from ...model.records.record import (
+    RESTORED,
+    RecordedGuest,
+    WorkRecord,
+    memory_to_record,
+    merge_recorded_guests,
+    printable_line,
+)
 from ...model.state import ClusterState
 from ...planning.placement.plan import How, Move, Plan
 from ...work.record import Lease, Records
@@ -149,7 +156,7 @@ class DrainRecord(ExitStack):
         return state if state.journal.unfinished and wanted == _journal_id(state) and state.current_step else None
 
     def with_departures(self, moves: Sequence[Move], snapshot: ClusterState, *, afresh: bool = False) -> dict[str, Any]:
-        """Return ``away`` and ``changes`` of the record, with the guests that these moves take from their nodes.
+        """Return ``away``, ``changes`` and ``memory_mib`` of the record, with the guests that these moves take away.
 
         The HA manager brings back what it moves by itself.
 
@@ -164,7 +171,13 @@ class DrainRecord(ExitStack):
             for move in moves
             if (guest := snapshot.guest(move.guest)) is not None and move.target != homes.get(move.guest)
         ]
-        return {"away": away, "changes": merge_changes(() if afresh else record.changes, changes)}
+        restarting = {move.guest for move in moves if move.outage}
+        memory = memory_to_record(filter(None, map(snapshot.guest, restarting)), restarting)
+        return {
+            "away": away,
+            "changes": merge_changes(() if afresh else record.changes, changes),
+            "memory_mib": memory if afresh else {**record.memory_mib, **memory},
+        }
 
     def running(self, moves: Iterable[Move], snapshot: ClusterState) -> tuple[int, ...]:
         """Return the VMIDs that the record lists as having run, plus the running guests of these moves."""

@@ -13,6 +13,7 @@ from ...common.codec import serialize
 from ...common.ignoring import ignoring
 from ...common.propstring import natural_sort_key
 from ...common.quantity import format_count
+from ...model.records.record import planned_memory
 from ...planning.drain import plan_drain
 from ...planning.placement.capacity import NO_MEMORY
 from ...planning.placement.plan import Fate, Move
@@ -213,6 +214,7 @@ class DrainStep:
         if not nodes:
             return False
         snapshot = replace(collect_snapshot(self.session, SnapshotParts(EVERYTHING)), nodes=self.view.current_nodes())
+        snapshot = snapshot.with_least_memory(planned_memory([self.lease.record]))
         self.view.start_with(snapshot)
         moves: list[Move] = []
         stays = []

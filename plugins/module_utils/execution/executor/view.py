@@ -11,7 +11,7 @@ from dataclasses import dataclass, field, replace
 from ...api.read import cluster_time
 from ...api.session import Session
 from ...checks.tasks import after_temporary_tasks
-from ...model.cluster.resources import Guest, Node, Resources
+from ...model.cluster.resources import Guest, Node, Resources, memory_by_vmid, with_least_memory
 from ...model.moves.in_flight import MovesInFlight
 from ...model.records.record import cordoned_nodes, summarize_unfinished_work, with_cordons
 from ...model.state import ClusterState
@@ -49,6 +49,7 @@ class ClusterView:
     _seen: Resources | None = None
     _seen_at: float = 0.0
     _by_vmid: dict[int, Guest] = field(default_factory=dict)
+    _memory: dict[int, int] = field(default_factory=dict)
     _state: ClusterState | None = None
     _state_until: float = 0.0
     _time: tuple[int, float] | None = None
@@ -64,6 +65,7 @@ class ClusterView:
     def start_with(self, state: ClusterState) -> None:
         """Use a snapshot that was just made. It outlives short tasks, so the list of guests has to show their locks."""
         self._state, self._state_until = after_temporary_tasks(state), self.session.clock.monotonic() + SNAPSHOT
+        self._memory |= memory_by_vmid(state.guests)
 
     def seen(self) -> Resources:
         """Return the list of resources, at most a few seconds old.
@@ -72,17 +74,9 @@ class ClusterView:
         """
         now = self.session.clock.monotonic()
         if self._seen is None or now - self._seen_at > FRESH:
-            seen = read_resources(self.session)
-            self._seen, self._seen_at = replace(seen, guests=tuple(map(self._with_known_use, seen.guests))), now
+            self._seen, self._seen_at = read_resources(self.session), now
             self._by_vmid = {guest.vmid: guest for guest in self._seen.guests}
         return self._seen
-
-    def _with_known_use(self, guest: Guest) -> Guest:
-        """Return a guest with the memory that it has used before, if its new node has yet to report that."""
-        earlier = self._by_vmid.get(guest.vmid)
-        if earlier is None or guest.mem or guest.memhost:
-            return guest
-        return replace(guest, mem=earlier.mem, memhost=earlier.memhost)
 
     def guests(self) -> tuple[Guest, ...]:
         return self.seen().guests
@@ -98,6 +92,7 @@ class ClusterView:
             parts = SnapshotParts(EVERYTHING, Selector(nodes=frozenset(self.nodes)))
             fresh = after_temporary_tasks(collect_snapshot(self.session, parts))
             self._state = fresh if self._state is None else _with_own_memory_of(self._state, fresh)
+            self._memory = memory_by_vmid(fresh.guests) | self._memory
             self._state_until = now + max(SNAPSHOT, SHARE * (self.session.clock.monotonic() - now))
         return self._state
 
@@ -118,10 +113,12 @@ class ClusterView:
     def around(self, arriving: Mapping[int, str], following: Mapping[int, str], others: MovesInFlight) -> MoveContext:
         """Return the context in which :func:`decide_move` judges a move.
 
-        What moves and what fills up is as fresh as the list of resources.
+        What moves and what fills up is as fresh as the list of resources. No guest counts for less than at first.
         """
         seen = others.corrected(self.seen())
-        state = replace(self.state(), nodes=self.current_nodes(), guests=seen.guests)
+        state = self.state()
+        seen = replace(seen, guests=with_least_memory(seen.guests, self._memory))
+        state = replace(state, nodes=self.current_nodes(), guests=seen.guests)
         return MoveContext(
             state, seen=seen, arriving=arriving, judge=self.policy.judge, following=following, others=others
         )

@@ -32,7 +32,7 @@ from ...checks.judge import RISKS, judge_move
 from ...common.ignoring import log_ignored
 from ...common.quantity import and_more
 from ...model.cluster.condition import Condition
-from ...model.cluster.resources import Guest, Resources
+from ...model.cluster.resources import Guest, Resources, memory_by_vmid, with_least_memory
 from ...model.guests.precondition import Precondition, parse_precondition
 from ...model.guests.startup import parse_startup
 from ...model.moves.in_flight import MovesInFlight
@@ -193,7 +193,8 @@ def snapshot_for_moves(
     def read_of(guests: Sequence[Guest]) -> ClusterState:
         selector = Selector(frozenset(item.vmid for item in guests))
         parts = SnapshotParts(EVERYTHING | {"history"} if timed else EVERYTHING, selector, nodes=nodes)
-        return replace(collect_snapshot(session, parts, seen), guests=seen.guests)
+        found = collect_snapshot(session, parts, seen)
+        return replace(found, guests=with_least_memory(seen.guests, memory_by_vmid(found.guests)))
 
     state = read_of(chosen)
     # The guests beside it may share a network that ends at their node.

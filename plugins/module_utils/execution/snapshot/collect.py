@@ -42,7 +42,7 @@ from .guests import GuestReading
 from .history import HistoryReading
 from .layouts import LayoutReading
 from .mappings import MappingReading
-from .memory import with_own_memory
+from .memory import memory_fields
 from .networks import with_network_evidence
 from .nodes import NodeReading
 from .offsite import offsite_places_with_moves
@@ -114,8 +114,7 @@ def collect_snapshot(session: Session, wanted: SnapshotParts, seen: Resources | 
             fields |= _read_fields(session, reader, wanted, nodes, chosen)
             fields["nodes"] = with_cordons(seen.nodes, fields["cordons"])
             if "node_facts" in wanted.parts:
-                storages = fields.get("storages", ())
-                fields["node_facts"] = with_own_memory(reader, fields["node_facts"], seen.guests, storages)
+                fields |= memory_fields(reader, fields, seen.guests)
             if "ceph" in wanted.parts:
                 fields["ceph"] = read_ceph_part(reader, [node.name for node in seen.nodes], fields["node_facts"])
             unknown = reader.unknown

@@ -4,18 +4,18 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from functools import partial
+from typing import Any
 
 from ...api.errors import ApiError
+from ...common.grouped import group_by_key
 from ...common.ignoring import ignoring
-from ...model.cluster.memory import own_need
+from ...model.cluster.memory import estimate_vm_memory, own_need, used_beside
 from ...model.cluster.node_facts import NodeFacts
-from ...model.cluster.resources import Guest
+from ...model.cluster.resources import Guest, with_least_memory
 from ...model.software.release import parse_version
-from ...model.storage.storages import Storage
 from .reader import Reader
 
 _MUCH = 0.05
@@ -24,31 +24,32 @@ _STATISTICS_LAG_S = 180
 """Seconds after a boot for which the newest statistics may be from before it."""
 
 
-def with_own_memory(
-    reader: Reader, nodes: Sequence[NodeFacts], guests: Iterable[Guest], storages: Sequence[Storage]
-) -> tuple[NodeFacts, ...]:
-    """Return the facts with ``memory_own`` and ``zfs_cache``.
+def memory_fields(reader: Reader, fields: Mapping[str, Any], guests: Iterable[Guest]) -> dict[str, Any]:
+    """Return ``node_facts`` and ``guests`` of a snapshot's fields, with what each needs of the memory in use.
 
     :param guests: all guests of the cluster.
     """
-    by_guests = Counter[str]()
-    for guest in guests:
-        if guest.running:
-            by_guests[guest.node] += guest.memory_in_use
-    found = {facts.name: facts for facts in nodes}
+    running = group_by_key((guest.node, guest) for guest in guests if guest.running)
+    chosen = {guest.vmid for guest in fields["guests"]}
+    windows = {config.vmid for config in fields["guest_configs"] if (config.ostype or "").startswith("w")}
+    found = {facts.name: facts for facts in fields["node_facts"]}
+    sizes: dict[int, int] = {}
 
     def complete(facts: NodeFacts) -> None:
-        total = facts.memory_total or 0
-        beside_guests = (facts.memory_used or 0) - by_guests[facts.name]
+        total, here = facts.memory_total or 0, running.get(facts.name, ())
+        estimates = estimate_vm_memory(facts, here, windows)
+        # The shares of the other guests count as the node's own.
+        sizes.update({vmid: size for vmid, size in estimates.items() if vmid in chosen})
+        beside_guests = used_beside(facts, with_least_memory(here, sizes))
         is_much = beside_guests > _MUCH * total
         if is_much:
             facts = replace(facts, zfs_cache=_read_zfs_cache(reader, facts))
-        own = own_need(facts, storages, total=total, beside_guests=beside_guests)
+        own = own_need(facts, fields.get("storages", ()), total=total, beside_guests=beside_guests)
         assumed = beside_guests - own if is_much and facts.zfs_cache is None else 0
         found[facts.name] = replace(facts, memory_own=own, assumed_cache=assumed)
 
-    reader.each(partial(complete, facts) for facts in nodes if facts.memory_total)
-    return tuple(found.values())
+    reader.each(partial(complete, facts) for facts in fields["node_facts"] if facts.memory_total)
+    return {"node_facts": tuple(found.values()), "guests": with_least_memory(fields["guests"], sizes)}
 
 
 def _read_zfs_cache(reader: Reader, facts: NodeFacts) -> int | None:

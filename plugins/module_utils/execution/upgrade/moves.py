@@ -14,7 +14,7 @@ from ...checks.protection import report_unprotected
 from ...common.grouped import group_by_key
 from ...common.propstring import natural_sort_key
 from ...common.quantity import format_count, format_duration, format_short_list, format_size
-from ...model.records.record import merge_recorded_guests
+from ...model.records.record import merge_recorded_guests, planned_memory
 from ...model.state import ClusterState
 from ...model.verdicts.protection import RUNNING
 from ...planning.placement.home import required_returns
@@ -293,6 +293,7 @@ def _read_state_when_idle(run: UpgradeRun, homes: Mapping[int, str]) -> tuple[Cl
     wait_for_tasks(run.task, all_backups=True)
     wait_for_moves(run.task, homes)
     state = with_link_speeds(run.session, collect_snapshot(run.session, SnapshotParts(EVERYTHING | {"history"})))
+    state = state.with_least_memory(planned_memory([run.lease.record]))
     policy = resolve_placement(run.request.policy(run.progress.choices, {}), state.guests, state.nodes)
     return state, policy.with_debts(run.lease.record.homes, run.lease.record.changes)
 

@@ -17,7 +17,7 @@ from ...checks.tasks import after_temporary_tasks
 from ...common.ignoring import log_ignored
 from ...common.propstring import natural_sort_key
 from ...common.quantity import format_count, format_short_clauses, format_short_list, join_with_and
-from ...model.records.record import RecordedGuest, WorkRecord, format_utc
+from ...model.records.record import RecordedGuest, WorkRecord, format_utc, memory_to_record, planned_memory
 from ...model.software.hypervisor import Versions, differing_versions
 from ...model.software.version import version_sort_key
 from ...model.state import ClusterState
@@ -216,7 +216,7 @@ def plan(task: UpgradeTask, operator: Operator, needs: Mapping[str, Any], began:
         """Return which nodes of the plan this run reaches within its window."""
         return window.forecast(made.steps, started, task.records.now())
 
-    made = _make_plan(task, operator, found.progress if found else None, needs, forecast)
+    made, state = _make_plan(task, operator, found.progress if found else None, needs, forecast)
     own_versions = versions.find_version_deviations(task, (found or _new_upgrade(task)).progress, made.nodes, needs)
     outlook = forecast(made)
     reached = outlook.reached
@@ -235,7 +235,8 @@ def plan(task: UpgradeTask, operator: Operator, needs: Mapping[str, Any], began:
         return result
     if reached or only_moves:
         operator.confirm("Carry out this plan?")
-    _record_upgrade(task, found, made, needs, own_versions)
+    restarting = {move.guest for move in made.moves if move.outage} | {stay.guest for stay in made.stays}
+    _record_upgrade(task, found, made, needs, own_versions, memory_to_record(state.guests, restarting))
     # A round that is judged again may fall into several.
     return result | {"rounds": min(len(made.nodes), task.request.max_nodes or len(made.nodes))}
 
@@ -246,7 +247,7 @@ def _make_plan(
     earlier: UpgradeProgress | None,
     needs: Mapping[str, Any],
     forecast: Callable[[Plan], WindowForecast],
-) -> Plan:
+) -> tuple[Plan, ClusterState]:
     """Read the cluster, plan the upgrade and show the plan; refuse one that cannot be carried out."""
     choices = earlier.choices if earlier else task.request.choices
     debts = _earlier_debts(task, earlier)
@@ -259,7 +260,7 @@ def _make_plan(
     require_complete_snapshot(state)
     if may_move:
         state = with_link_speeds(task.session, state)
-    state = after_temporary_tasks(state)
+    state = after_temporary_tasks(state).with_least_memory(planned_memory([debts]))
     if "backups" not in task.request.accept_checks:
         state = replace(state, tasks=tuple(row for row in state.tasks if row.type != "vzdump"))
     wanted = _needs_for_planner(task, earlier, state, needs)
@@ -305,7 +306,7 @@ def _make_plan(
     max_pause = task.request.options.get("max_pause") or 0.0
     require_pauses_within_limit(state, new_plan.moves, max_pause, policy.judge.accept)
     refuse_late_failures(task, new_plan, state, needs)
-    return new_plan
+    return new_plan, state
 
 
 def _earlier_debts(task: UpgradeTask, earlier: UpgradeProgress | None) -> WorkRecord:
@@ -377,6 +378,7 @@ def _record_upgrade(
     made: Plan,
     needs: Mapping[str, Any],
     own_versions: Mapping[str, dict[str, str]],
+    memory_mib: Mapping[str, int],
 ) -> None:
     """Acquire the upgrade's record, save the planned nodes in it, and create the lock pool if needed."""
     request, new = task.request, found is None
@@ -420,7 +422,7 @@ def _record_upgrade(
     hidden = isinstance(run.lease.store, FileStore) and not spares_roles
     if new and request.mark and (hidden or request.mark != lock_pool.USUAL_NAME):
         progress.marked = True
-    run.save()
+    run.save(memory_mib=memory_mib)
     if new and progress.marked:
         try:
             lock_pool.lock(run)

@@ -7,12 +7,13 @@ A node is full by what is in use and cannot shrink. Memory that is only assigned
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 
 from ..storage.storage_types import ZFS
 from ..storage.storages import Storage
 from .node_facts import NodeFacts
+from .resources import Guest
 
 _GIB = 2**30
 _LEAST_OWN = 2 * _GIB
@@ -27,23 +28,31 @@ class Load:
     :ivar least: the memory that ballooning leaves the guests at the least.
     :ivar used: the memory that the guests use at the moment.
     :ivar cpus: virtual CPUs.
+    :ivar shared: the part of ``used`` that KSM saves their node. A guest arrives with all its pages unmerged, and
+        each page that leaves may have been a merged one.
     """
 
     memory: int = 0
     least: int = 0
     used: int = 0
     cpus: float = 0.0
+    shared: int = 0
 
     @classmethod
-    def total(cls, loads: Iterable[Load]) -> Load:
-        """Return the sum of the loads."""
+    def total(cls, loads: Iterable[Load], shared: int = 0) -> Load:
+        """Return the sum of the loads of guests on a node where KSM saves ``shared`` bytes."""
         memory, least, used, cpus = 0, 0, 0, 0.0
         for load in loads:
             memory += load.memory
             least += load.least
             used += load.used
             cpus += load.cpus
-        return cls(memory, least=least, used=used, cpus=cpus)
+        return cls(memory, least=least, used=used, cpus=cpus, shared=min(shared, used))
+
+    @property
+    def held(self) -> int:
+        """The bytes that their node has to hold."""
+        return self.used - self.shared
 
     def __add__(self, other: Load) -> Load:
         return Load(
@@ -51,6 +60,7 @@ class Load:
             least=self.least + other.least,
             used=self.used + other.used,
             cpus=self.cpus + other.cpus,
+            shared=self.shared + other.shared,
         )
 
     def __sub__(self, other: Load) -> Load:
@@ -59,6 +69,7 @@ class Load:
             least=self.least - other.least,
             used=self.used - other.used,
             cpus=self.cpus - other.cpus,
+            shared=max(0, self.shared - other.used),
         )
 
 
@@ -77,7 +88,7 @@ class NodeMemory:
     @property
     def needed(self) -> int:
         """What has to fit. Beyond ``total``, the node swaps or its kernel kills a guest."""
-        return self.own + self.guests.used
+        return self.own + self.guests.held
 
     @property
     def left(self) -> int:
@@ -86,6 +97,36 @@ class NodeMemory:
 
     def percent(self, size: int) -> int:
         return round(100 * size / self.total) if self.total else 0
+
+
+def used_beside(facts: NodeFacts, guests: Iterable[Guest]) -> int:
+    """Return the bytes that a node uses beside what its running guests count for."""
+    return (facts.memory_used or 0) + facts.memory_shared - sum(guest.memory_in_use for guest in guests)
+
+
+def estimate_vm_memory(facts: NodeFacts, guests: Sequence[Guest], windows: Collection[int]) -> dict[int, int]:
+    """Return by VMID the bytes that VMs use, with their share of what only the figures of their node show.
+
+    ``memhost`` lacks the pages that KSM has merged. Proxmox VE 8 only has ``mem``, which lacks the cache of Windows.
+
+    :param guests: the running guests of the node.
+    """
+    vms = [guest for guest in guests if guest.type == "qemu" and guest.memory_in_use]
+    if any(vm.memhost for vm in vms):
+        hidden = facts.memory_shared - sum(max(0, vm.mem - vm.memhost) for vm in vms)
+    else:
+        hidden = used_beside(facts, guests) - _LEAST_OWN
+        vms = [vm for vm in vms if vm.vmid in windows]
+    sizes = {}
+    weight = sum(vm.memory_in_use for vm in vms)
+    # The fullest come first, so that the others get what these cannot hold.
+    for vm in sorted(vms, key=lambda vm: vm.maxmem / vm.memory_in_use):
+        share = min(vm.maxmem - vm.memory_in_use, hidden * vm.memory_in_use // weight)
+        weight -= vm.memory_in_use
+        if share > 0:
+            sizes[vm.vmid] = vm.memory_in_use + share
+            hidden -= share
+    return sizes
 
 
 def own_need(facts: NodeFacts, storages: Iterable[Storage], *, total: int, beside_guests: int) -> int:

@@ -59,7 +59,7 @@ class NodeFacts:
     ``links`` are corosync's addresses of the node, link 0 first. ``updates`` are the versions that ``packages`` and the
     kernel can be upgraded to. ``network`` says how far ``interfaces`` can be trusted. ``memory_own`` is what the
     node needs for itself, and ``zfs_cache`` is only read where that is much. ``assumed_cache`` is left
-    out of the former without proof; see :mod:`memory`.
+    out of the former without proof; see :mod:`memory`. ``memory_shared`` is what KSM saves.
     """
 
     name: NodeName
@@ -73,6 +73,7 @@ class NodeFacts:
     memory_used: int | None = None
     memory_free: int | None = None
     memory_own: int | None = None
+    memory_shared: int = 0
     zfs_cache: int | None = None
     assumed_cache: int = 0
     swap_total: int | None = None
@@ -106,6 +107,7 @@ def status_fields(answer: Mapping[str, Any]) -> dict[str, Any]:
         "memory_total": parse_int(memory, "total") or None,
         "memory_used": parse_int(memory, "used"),
         "memory_free": parse_int(memory, "available") or parse_int(memory, "free"),
+        "memory_shared": parse_int(answer.get("ksm") or {}, "shared"),
         "swap_total": parse_int(swap, "total"),
         "uptime": parse_int(answer, "uptime"),
     }

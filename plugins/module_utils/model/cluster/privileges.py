@@ -93,6 +93,7 @@ _TRIM = _optional_need("VM.GuestAgent.FileSystemMgmt", GUEST, "the VM is not tri
 _EJECT = (
     Need("VM.Config.CDROM", GUEST),
     _optional_need("Sys.Audit", GUEST, "only a shell shows whether the VM has locked the tray"),
+    _optional_need("VM.GuestAgent.Audit", GUEST, "only a shell shows whether the VM has mounted the ISO"),
 )
 
 USES: tuple[Use, ...] = (

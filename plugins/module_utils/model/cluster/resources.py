@@ -5,7 +5,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from ...common.codec import from_api_row
@@ -13,6 +13,9 @@ from ...common.names import GuestName, NodeName, PoolName, Tag
 from ...common.propstring import natural_sort_key, parse_int
 from ...common.quantity import format_short_list
 from .condition import AT_REST, Condition, guest_condition
+
+_USUAL_ARCH = "x86_64"
+"""The CPU architecture of a node that names none."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -22,6 +25,7 @@ class Guest:
     ``status`` may lag by ten seconds, ``name`` and ``maxmem`` too; ``node``, ``lock`` and ``hastate`` do not.
     ``hastate`` is None when the HA manager does not know the guest. ``maxmem``/``maxdisk`` in bytes;
     ``mem`` is what it uses of its memory, ``memhost`` what its node holds of it (0 before Proxmox VE 9);
+    ``least_mem`` is what it is known to need, if that is more than both;
     ``write_rate`` is how many bytes a second it has written to its disks since it started;
     ``cpu`` is the share of its virtual CPUs that is busy.
     """
@@ -43,6 +47,7 @@ class Guest:
     memhost: int = 0
     write_rate: int = 0
     cpu: float = 0.0
+    least_mem: int = 0
 
     @property
     def label(self) -> str:
@@ -75,9 +80,14 @@ class Guest:
         return self.lock == "migrate" and self.status == "stopped" and not self.managed
 
     @property
+    def known_memory(self) -> int:
+        """The largest figure of its use, because each leaves something out; 0 if there is none."""
+        return max(self.mem, self.memhost, self.least_mem)
+
+    @property
     def memory_in_use(self) -> int:
-        """Return the bytes that a live migration sends first: all of its memory if the use is unknown."""
-        return min(self.maxmem, self.memhost or self.mem) or self.maxmem
+        """The bytes that the guest needs on another node: all of its memory if the use is unknown."""
+        return min(self.maxmem, self.known_memory) or self.maxmem
 
     @property
     def busy_threads(self) -> float:
@@ -119,6 +129,7 @@ class Node:
     maxcpu: float = 0.0
     cordon: str = ""
     cpu: float = 0.0
+    arch: str = _USUAL_ARCH
 
     @property
     def takes_guests(self) -> bool:
@@ -148,6 +159,20 @@ class Resources:
         return next((node for node in self.nodes if node.name == name), None)
 
 
+def with_least_memory(guests: Iterable[Guest], sizes: Mapping[int, int]) -> tuple[Guest, ...]:
+    """Return the guests so that none counts for less than its bytes in ``sizes``, which is by VMID."""
+    found = []
+    for guest in guests:
+        size = sizes.get(guest.vmid, 0)
+        found.append(replace(guest, least_mem=size) if size > guest.known_memory else guest)
+    return tuple(found)
+
+
+def memory_by_vmid(guests: Iterable[Guest]) -> dict[int, int]:
+    """Return the bytes that guests use, as far as that is known."""
+    return {guest.vmid: guest.known_memory for guest in guests if guest.known_memory}
+
+
 def describe_unnamed_guests(guests: Iterable[Guest], nodes: Iterable[Node]) -> str:
     """Return a sentence on guests whose names are unknown, empty if there are none.
 
@@ -166,12 +191,17 @@ def parse_resources(rows: Iterable[Mapping[str, Any]]) -> Resources:
             case "qemu" | "lxc":
                 guests.append(_parse_guest(row))
             case "node":
-                maintenance = row.get("hastate") == "maintenance"
-                used = int(row.get("mem") or 0)
-                nodes.append(from_api_row(Node, row, name=str(row["node"]), maintenance=maintenance, mem=used))
+                nodes.append(_parse_node(row))
     guests.sort(key=lambda guest: guest.vmid)
     nodes.sort(key=lambda node: natural_sort_key(node.name))
     return Resources(tuple(guests), tuple(nodes))
+
+
+def _parse_node(row: Mapping[str, Any]) -> Node:
+    maintenance = row.get("hastate") == "maintenance"
+    used = int(row.get("mem") or 0)
+    arch = str(row.get("host-arch") or _USUAL_ARCH)
+    return from_api_row(Node, row, name=str(row["node"]), maintenance=maintenance, mem=used, arch=arch)
 
 
 def _parse_guest(row: Mapping[str, Any]) -> Guest:

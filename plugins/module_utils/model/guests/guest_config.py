@@ -241,6 +241,7 @@ class GuestConfig:
     :ivar listed_sizes: bytes of disks according to their storage, by key; only where a target might round them up.
     :ivar next_start: the configuration that the guest will have at its next start; None if it has no pending changes.
     :ivar addresses: the fixed IP addresses that cloud-init, or a container's configuration, gives the guest.
+    :ivar gateways: the default gateways that it gets in the same way.
     :ivar marks: the marks by which the guest is recognized; see :mod:`identity`. An anonymous snapshot drops them: they
         could give a MAC address away.
     :ivar boot_order: the keys of the devices from which a VM tries to boot.
@@ -298,6 +299,7 @@ class GuestConfig:
     next_start: GuestConfig | None = None
     marks: Comment = ""
     listed_sizes: Mapping[str, int] = field(default_factory=dict)
+    gateways: tuple[Address, ...] = ()
     addresses: tuple[Address, ...] = ()
     boot_order: tuple[str, ...] = ()
     discs_in_use: tuple[str, ...] = ()
@@ -431,18 +433,18 @@ def parse_guest_config(vmid: int, kind: str, node: str, row: Mapping[str, Any]) 
         devices=tuple(found for found in devices if found is not None),
         identified="uid" in meta,
         marks=identity.marks,
-        addresses=_fixed_addresses(row, keys),
+        addresses=tuple(value for value in _ip_settings(row, keys, "ip") if "/" in value),
+        gateways=_ip_settings(row, keys, "gw"),
         **specific_fields(row, keys),
     )
 
 
-def _fixed_addresses(row: Mapping[str, Any], keys: Iterable[str]) -> tuple[str, ...]:
-    """Return the addresses in ``ipconfigN`` of a VM and ``netN`` of a container. ``dhcp`` is none."""
+def _ip_settings(row: Mapping[str, Any], keys: Iterable[str], name: str) -> tuple[str, ...]:
+    """Return the values of a setting for IPv4 and IPv6, in ``ipconfigN`` of a VM and ``netN`` of a container."""
     settings = [
         parse_properties(str(row[key]), "model") for key in keys if key.startswith("ipconfig") or _NET.match(key)
     ]
-    values = [props.get(name, "") for props in settings for name in ("ip", "ip6")]
-    return tuple(value for value in values if "/" in value)
+    return tuple(props[key] for props in settings for key in (name, f"{name}6") if key in props)
 
 
 def _vm_fields(row: Mapping[str, Any], keys: Iterable[str]) -> dict[str, Any]:

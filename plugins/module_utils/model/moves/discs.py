@@ -26,6 +26,7 @@ _SYSTEM_BYTES = 32 * 2**20
 """Bytes that a VM reads at least when it boots from a disc. To look at one takes far less."""
 _DRIVE_NAME = re.compile(r"(?:^drive-|Attached to: +)((?:ide|sata|scsi)\d+)\b")
 _TRAY = re.compile(r"Removable device: +(locked|not locked)")
+_DISC_FILE_SYSTEMS = ("iso9660", "udf", "cd9660")
 
 
 def inserted_images(config: GuestConfig) -> list[Disk]:
@@ -56,7 +57,7 @@ def why_disc_stays(config: GuestConfig, drive: str) -> str:
     if drive in config.boot_order and not _boot_disks_before(config, drive):
         return f"the VM may be running from it, because it boots from {drive} first"
     if drive in config.discs_in_use:
-        return "the VM has locked the tray, is reading the ISO, or may be running from it"
+        return "the VM may have mounted it, be reading it, or be running from it"
     if any(disk.key == drive for disk in config.pending_disks):
         return f"{drive} has a pending change"
     return ""
@@ -72,11 +73,24 @@ def parse_tray_locks(info_block: str) -> dict[str, bool]:
     return locks
 
 
+def parse_disc_mounted(answer: Any) -> bool | None:
+    """Return whether a guest has mounted any disc, from its agent's answer to ``get-fsinfo``; None if it does not tell.
+
+    Windows lists each disc in a drive, so its answer does not tell.
+    """
+    rows = answer.get("result") if isinstance(answer, Mapping) else None
+    if not isinstance(rows, list) or not all(isinstance(row, Mapping) for row in rows):
+        return None
+    if not any(str(row.get("mountpoint")).startswith("/") for row in rows):
+        return None
+    return any(row.get("type") in _DISC_FILE_SYSTEMS or re.fullmatch(r"sr\d+", str(row.get("name"))) for row in rows)
+
+
 def drives_in_use(config: GuestConfig, status: Mapping[str, Any], locks: Mapping[str, bool]) -> tuple[str, ...]:
-    """Return the drives whose ISO a VM has locked, is reading, or may be running from.
+    """Return the drives whose ISO a VM may have mounted, is reading, or may be running from.
 
     :param status: the answer of ``status/current``.
-    :param locks: whether the tray of each drive is locked. A drive is missing if that is unknown.
+    :param locks: whether a mount may have locked the tray of each drive. A drive is missing if that is unknown.
     """
     if status.get("status") != "running":
         return ()

@@ -11,13 +11,14 @@ import base64
 import json
 import re
 import zlib
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timezone
 
 from ...common.codec import Malformed, deserialize, serialize
 from ...common.names import TaskSubject
-from ..cluster.resources import Node
+from ..cluster.resources import Guest, Node
+from ..guests.guest_config import MIB
 from .guest_changes import GuestChanges
 
 FORMAT = 7
@@ -35,6 +36,8 @@ Format 7 adds the guests that HA ignores during an upgrade, and the options that
 PARENT_POOL = "pve-mobility"
 MAX_UNPACKED_BYTES = 2_000_000
 MAX_TEXT = 200
+_MAX_SIZES = 500
+"""The most guests whose memory a record holds. They take about 4 KB."""
 REMINDER = "reminder"
 """The kind of record that is not work: see :mod:`notes`."""
 TITLES = {
@@ -139,6 +142,7 @@ class WorkRecord:
     :ivar ran: the VMIDs of the guests that ran before their move. They stay until the check at the end of a run has
         seen what became of them.
     :ivar changes: what was changed about guests of ``away`` so that they could leave.
+    :ivar memory_mib: what guests have counted for in the accepted plan, by VMID. They look smaller after a boot.
     :ivar safeguards: the names of the safeguards that a run needs to resume the work, such as ``proof``.
     :ivar through_eight: whether the record is written through a node of Proxmox VE 8, because a write through 9 would
         change a role.
@@ -159,6 +163,7 @@ class WorkRecord:
     flags: tuple[RecordFlag, ...] = ()
     ran: tuple[int, ...] = field(default=(), kw_only=True)
     changes: tuple[GuestChanges, ...] = field(default=(), kw_only=True)
+    memory_mib: Mapping[str, int] = field(default_factory=dict, kw_only=True)
     safeguards: tuple[str, ...] = ()
     through_eight: bool = False
     data: Mapping[str, object] = field(default_factory=dict)
@@ -279,6 +284,22 @@ def with_guest_times(record: WorkRecord, *, with_marks: bool = True) -> WorkReco
     return replace(record, away=tuple(map(complete, record.away)), stopped=tuple(map(complete, record.stopped)))
 
 
+def memory_to_record(guests: Iterable[Guest], restarting: Collection[int]) -> dict[str, int]:
+    """Return ``memory_mib`` of a record. In a large cluster, guests that restart come first, and then the largest."""
+    known = [guest for guest in guests if guest.known_memory]
+    known.sort(key=lambda guest: (guest.vmid not in restarting, -guest.known_memory))
+    return {str(guest.vmid): guest.known_memory // MIB for guest in known[:_MAX_SIZES]}
+
+
+def planned_memory(records: Iterable[WorkRecord]) -> dict[int, int]:
+    """Return by VMID the bytes that guests have counted for in the plans of unfinished work."""
+    sizes: dict[int, int] = {}
+    for record in filter(_is_unfinished_work, records):
+        for vmid, size_mib in record.memory_mib.items():
+            sizes[int(vmid)] = max(sizes.get(int(vmid), 0), size_mib * MIB)
+    return sizes
+
+
 def cordoned_nodes(records: Iterable[WorkRecord]) -> dict[str, str]:
     """Return the nodes that take no guests, each with the kind of work. An unreadable drain may be in progress."""
     kinds = {}
@@ -372,7 +393,7 @@ def format_of(record: WorkRecord) -> int:
     """Return the oldest format that holds a record, so that older controllers can finish as much work as possible.
 
     They would drop the changes of guests, the order of their starts or ``stay`` without a word, and take
-    ``pinned=auto`` for a damaged record.
+    ``pinned=auto`` for a damaged record. They can do without ``memory_mib``.
     """
     if record.kind == "upgrade" and any(flag.kind in (FROM_HA, BOOT_OPTIONS) for flag in record.flags):
         return 7
@@ -441,6 +462,7 @@ def _validate(record: WorkRecord) -> None:
     wrong += [name for name in (*names, record.subject or record.kind) if not _NAME.fullmatch(name)]
     wrong += [text for text in texts if text != printable_line(text)]
     wrong += [guest.vmid for guest in guests if not 0 < guest.vmid < 10**9]
+    wrong += [vmid for vmid in record.memory_mib if not 0 < int(vmid) < 10**9]
     wrong += [process.pid for process in processes if not 0 < process.pid < 2**31]
     wrong += [time for time in (record.since, record.updated, record.lease_until) if not 0 <= time < 10**11]
     wrong += [item for item in record.changes if not item.is_valid]

@@ -126,7 +126,7 @@ class Ledger:
             },
             devices=free_devices(state),
             accepted=OVERCOMMITS.intersection(accept),
-            unused={name: load.memory - load.used for name, load in loads.items()},
+            unused={name: load.memory - load.held for name, load in loads.items()},
         )
 
     def copy(self) -> Ledger:

@@ -1,13 +1,13 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Whether the cause that holds a guest lies in the guest or in the cluster. Only the first is worth a shutdown.
+"""Whether the cause that holds a guest lies in the guest, in how the cluster is built, or in a fault of the cluster.
 
-What is not listed here lies in the cluster: its networks, storages, nodes, versions, replicas and free room.
+A fault is never worth a shutdown. What is not listed here is one: of networks, storages, nodes, versions or replicas.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Callable, Collection, Sequence
 
 from ...checks import (
     blocking,
@@ -20,15 +20,24 @@ from ...checks import (
     ha,
     local_networks,
     media,
+    network,
     node_dependencies,
-    nodes,
+    partners,
+    pause,
     placement,
+    releases,
+    replication,
     storage,
     volumes,
+    zfs,
 )
-from ...checks.replication import CANNOT
-from .explain import ONLY_NODE, TargetRefusals
-from .moves import MoveBuilder
+from ...checks.finding import Finding
+from ...checks.lifelines import CONSENTS
+from ...model.cluster.resources import Node
+from .explain import HA_CHOICE, ONLY_NODE, ROOM, TargetRefusals
+
+CLUSTER_FAULT = "cluster-fault"
+"""The ID of the planner's reason for a guest that ``pinned=auto`` does not shut down, because it could migrate."""
 
 _TIES = frozenset(
     kind.id
@@ -57,9 +66,10 @@ _TIES = frozenset(
 _DEMANDS = frozenset(
     kind.id
     for kind in (
-        CANNOT,
+        replication.CANNOT,
         capacity.TOO_BIG,
         capacity.TOO_MANY,
+        cpu.ARCH,
         cpu.FLAGS,
         cpu.HOST,
         cpu.VENDOR,
@@ -80,8 +90,26 @@ _DEMANDS = frozenset(
     )
 ) | {"ha-partner", ONLY_NODE}
 """The IDs of the findings about what a guest or its rules ask of a target, and a healthy node may lack."""
-
-_CLOSED = frozenset(kind.id for kind in (nodes.OFFLINE, nodes.MAINTENANCE, nodes.CORDONED, ha.NODE_STATE))
+_LIMITS = frozenset(
+    kind.id
+    for kind in (
+        devices.TPM_ADDRESS,
+        local_networks.JOINED,
+        local_networks.SPLIT,
+        network.BRIDGE,
+        network.NIC_MTU,
+        network.REFUSED,
+        network.VLAN,
+        pause.ABOVE_LIMIT,
+        releases.OLD_SOURCE,
+        replication.MISSING,
+        storage.MISSING,
+        volumes.IN_USE,
+        zfs.SNAPSHOTS_LOST,
+    )
+) | {HA_CHOICE, *ROOM, *CONSENTS}
+"""The IDs of the findings about what may be so by design. They allow a shutdown, but no message suggests one."""
+_NO_FAULTS = _TIES | _DEMANDS | _LIMITS
 
 
 def is_caused_by_guest(reasons: Collection[str]) -> bool:
@@ -94,20 +122,29 @@ def is_caused_by_guest(reasons: Collection[str]) -> bool:
     return bool(reasons) and _DEMANDS.issuperset(reasons)
 
 
-def blame_closed_node(why: TargetRefusals, movers: MoveBuilder, to: Collection[str] | None) -> None:
-    """Make a node the cause if it has what the guests ask for, and only takes no guests at present.
+def blame_fault(why: TargetRefusals, nodes: Sequence[Node], judge: Callable[[Node], list[list[Finding]]]) -> None:
+    """Set ``why.fault`` if nothing but faults keeps the guests from one of the nodes.
 
-    :param to: the only nodes that guests may go to; None for all.
+    That a node takes no guests at present is one, unless the others only lack room, or HA would choose.
+
+    :param judge: returns what blocks the guests on a node, for each way in which they may leave.
     """
-    if not why.reasons or not _DEMANDS.issuperset(why.ids):
-        return
-    homes = {guest.node for guest in why.unit}
-    for node in movers.state.nodes:
-        if node.takes_guests or node.name in homes or (to is not None and node.name not in to):
+    needs_another_node = not why.room and HA_CHOICE not in why.ids
+    for node in nodes:
+        known = why.reasons.get(node.name, ())
+        is_suspect = any(map(_is_fault, known)) if node.takes_guests else needs_another_node
+        if not is_suspect:
             continue
-        moves = (movers.move(guest, node, others_follow=True) for guest in why.unit)
-        blocking = [found for move in moves for found in movers.judge(move).blocking]
-        if blocking and _CLOSED.issuperset(found.id for found in blocking):
-            why.blocked(node.name, blocking[:1])
-            why.near = frozenset({node.name})
-            return
+        for findings in judge(node):
+            # A partner has findings of its own.
+            causes = [found for found in findings or known if found.id != partners.PARTNER_STUCK.id]
+            if causes and all(map(_is_fault, causes)):
+                why.fault = causes[0]
+                if why.reasons and not known:
+                    why.blocked(node.name, causes[:1])
+                    why.near = frozenset({node.name})
+                return
+
+
+def _is_fault(found: Finding) -> bool:
+    return found.id not in _NO_FAULTS or bool(found.evidence.get("inactive"))

@@ -22,7 +22,7 @@ _PASSING = ROOM | {
     "version-backwards", "guest-locked", "guest-in-transition", "task-running", "backup-running", "mapping-taken",
 }  # fmt: skip
 """Reasons that may be gone when other guests have moved and other nodes are upgraded."""
-_CHOICE = "ha-choice"
+HA_CHOICE = "ha-choice"
 ONLY_NODE = "only-node"
 """The ID of the reason that holds guests whose node is in no cluster."""
 
@@ -35,12 +35,14 @@ class TargetRefusals:
         the planner's own.
     :ivar near: the nodes that hold replicas. The reasons against these nodes matter most.
     :ivar alone: whether the cluster has no other node at all.
+    :ivar fault: a fault of the cluster without which some node would take the guests.
     """
 
     unit: tuple[Guest, ...]
     near: frozenset[str] = frozenset()
     reasons: dict[str, tuple[Finding, ...]] = field(default_factory=dict)
     alone: bool = False
+    fault: Finding | None = None
 
     @property
     def room(self) -> bool:
@@ -56,7 +58,7 @@ class TargetRefusals:
     def later(self) -> bool:
         """Whether there may be a place when others have moved. HA's own choice does not depend on them."""
         found = self.reasons.values()
-        return _CHOICE not in self.ids and any(all(reason.id in _PASSING for reason in item) for item in found)
+        return HA_CHOICE not in self.ids and any(all(reason.id in _PASSING for reason in item) for item in found)
 
     @property
     def ids(self) -> tuple[str, ...]:
@@ -85,7 +87,7 @@ class TargetRefusals:
     def _closeness(self, item: tuple[str, tuple[Finding, ...]]) -> tuple[bool, bool, int, int, str]:
         """Return the sort key that puts the node first that comes closest to taking the guest."""
         node, reasons = item
-        return (reasons[0].id != _CHOICE, node not in self.near, len(reasons), _reason_order(reasons[0].id), node)
+        return (reasons[0].id != HA_CHOICE, node not in self.near, len(reasons), _reason_order(reasons[0].id), node)
 
     def rule(self, node: str) -> None:
         """Record that an HA node affinity rule keeps the guest off the node."""
@@ -143,7 +145,7 @@ class TargetRefusals:
         for node in nodes:
             self._set_reason(
                 node.name,
-                _CHOICE,
+                HA_CHOICE,
                 f"an HA rule prefers {self.unit[0].node}, so the HA manager chooses where the guest goes, and {why}",
                 "disable failback for the resource during maintenance,"
                 " or list only nodes with replicas in a strict rule",

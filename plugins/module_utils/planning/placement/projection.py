@@ -72,7 +72,9 @@ def after_upgrade(state: ClusterState, node: str, version: str | None) -> Cluste
             _facts_after_upgrade(item, version, model) if item.name == node else item for item in state.node_facts
         ),
     )
-    after.preset(loads=state.loads, local_sizes=state.local_sizes)
+    # Its reboot unmerges the pages of the guests that have stayed.
+    loads = {**state.loads, node: replace(state.loads[node], shared=0)}
+    after.preset(loads=loads, local_sizes=state.local_sizes)
     return after
 
 

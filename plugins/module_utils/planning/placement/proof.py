@@ -52,6 +52,8 @@ class _Replay:
     configs: dict[int, GuestConfig] = field(default_factory=dict)
     """The configuration of each guest whose disks have got other storages, by VMID."""
     used: dict[Place, int] = field(default_factory=dict)
+    shared: dict[Place, int] = field(default_factory=dict)
+    """The bytes that KSM saves. Guests that leave a node only free memory beyond that."""
     limit: dict[Place, int] = field(default_factory=dict)
     known: dict[str, Version] = field(default_factory=dict)
     broken: list[str] = field(default_factory=list)
@@ -116,6 +118,7 @@ def _initial_replay(state: ClusterState, policy: Policy, releases_only: bool) ->
     thresholds = policy.judge.thresholds
     for node in state.nodes:
         replay.used[node.name, ""] = state.memory_of(node).needed
+        replay.shared[node.name, ""] = state.loads[node.name].shared
         replay.limit[node.name, ""] = node.maxmem
     for item in state.storage_status:
         if item.active and item.total:
@@ -216,7 +219,9 @@ def _replay_move_end(replay: _Replay, move: Move) -> None:
     for place, size in _room_taken(replay, guest, move, move.source).items():
         if place in replay.used:
             replay.touched.setdefault(place, (replay.used[place], move.end))
-            replay.used[place] -= size
+            shared = replay.shared.get(place, 0)
+            replay.shared[place] = max(0, shared - size)
+            replay.used[place] -= max(0, size - shared)
     holders = replay.data.get(guest.vmid)
     if holders is not None and move.target not in holders:
         # Its data goes along, and the place that it leaves is no replica.

@@ -5,7 +5,7 @@
 from __future__ import annotations
 
 from ...common.quantity import and_more, format_short_list, singular_or_plural
-from .causes import is_caused_by_guest
+from .causes import CLUSTER_FAULT, is_caused_by_guest
 from .plan import Fate, Plan, Stay
 
 _BUSY = frozenset({"guest-locked", "task-running"})
@@ -21,13 +21,19 @@ def plan_refusal_message(plan: Plan, *, in_upgrade: bool = False) -> str:
     held = [stay for stay in plan.stays if stay.fate is Fate.HOLDS and _BUSY.isdisjoint(stay.findings)]
     if plan.relaxable:
         return f"{cause} {_suggest_relax_ha_rules(plan, in_upgrade)}"
+    if faulted := [stay for stay in held if CLUSTER_FAULT in stay.findings]:
+        guests = format_short_list([stay.label for stay in faulted])
+        return f"{_with_remedy(cause, faulted[0])} To shut {guests} down instead, set stay or pinned=stop."
     if not held or plan.pinned != "fail" or not any(stay.why in cause for stay in held):
         return cause
     # The option would shut down all of them, also those that can move once the cluster is in order.
     by_cluster = [stay for stay in held if not is_caused_by_guest(stay.findings)]
     if not by_cluster:
         return f"{cause} {_suggest_pinned_option(plan, held, in_upgrade)}"
-    stay = by_cluster[0]
+    return _with_remedy(cause, by_cluster[0])
+
+
+def _with_remedy(cause: str, stay: Stay) -> str:
     if stay.why not in cause:
         return f"{cause} {stay.label} cannot leave {stay.node} either: {stay.why}; {stay.remedy}."
     return cause if stay.remedy in cause else f"{cause} To fix that, {stay.remedy}."

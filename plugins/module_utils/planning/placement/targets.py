@@ -8,6 +8,7 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
+from functools import partial
 from itertools import chain, islice
 
 from ...checks.capacity import would_saturate
@@ -24,11 +25,11 @@ from ...model.verdicts.local_networks import LocalNetworks
 from ...model.verdicts.protection import lost_by_move, moves_can_lose_backups
 from .affinity import Affinity, is_running
 from .capacity import Ledger, ResourceNeed, resources_for_move
-from .causes import blame_closed_node
+from .causes import blame_fault
 from .choice import Rank, explain_choice
 from .explain import ROOM, TargetRefusals
 from .grade import FLAWLESS, TargetGrade, missing_replicas, nodes_with_worse_copy
-from .moves import MoveBuilder, check_storages
+from .moves import JudgedMove, MoveBuilder, check_storages
 from .overcommit import offer_overcommit
 from .placed import HeldGuest, PlacedGuest
 from .plan import How, Stay
@@ -71,6 +72,8 @@ class TargetSearch:
     ledger: Ledger = field(init=False)
     movers: MoveBuilder = field(init=False)
     backups_depend_on_node: bool = field(init=False)
+    other_nodes: tuple[Node, ...] = field(init=False)
+    """The nodes that the user allows as targets. ``open_nodes`` are those that take guests now."""
     open_nodes: tuple[Node, ...] = field(init=False)
     staying: frozenset[str] = field(init=False)
     """Nodes that HA may use while the source is in maintenance mode."""
@@ -95,9 +98,10 @@ class TargetSearch:
         self.staying = frozenset(
             node.name for node in self.state.nodes if node.takes_guests and node.name not in self.sources
         )
-        self.open_nodes = tuple(
-            node for node in self.state.nodes if node.name in self.staying and (to is None or node.name in to)
+        self.other_nodes = tuple(
+            node for node in self.state.nodes if node.name not in self.sources and (to is None or node.name in to)
         )
+        self.open_nodes = tuple(node for node in self.other_nodes if node.takes_guests)
         self.waiting = self._units_to_place()
 
     @property
@@ -235,11 +239,33 @@ class TargetSearch:
                     self.place_unit(guests)
             return
         hindrance.alone = len(self.state.nodes) == 1
-        blame_closed_node(hindrance, self.movers, self.policy.to)
+        blame_fault(hindrance, self.other_nodes, partial(self._blocking_by_means, unit))
         offer_overcommit(hindrance, self.movers, self.ledger, self.arriving)
         for guest in unit:
             if guest.node in self.sources:
                 self.held[guest.vmid] = HeldGuest(guest, hindrance)
+
+    def _blocking_by_means(self, unit: tuple[Guest, ...], node: Node) -> list[list[Finding]]:
+        """Return what keeps the guests from a node, for each of the means that they may use."""
+        moving = [guest for guest in unit if guest.node != node.name]
+        how = self._how_to_move(unit)
+        found = []
+        for means in self._allowed_means(unit):
+            self.means |= {guest.vmid: means for guest in unit}
+            judged = [self.movers.judge(self.facts_for(guest, node)) for guest in moving]
+            found.append([finding for item in judged for finding in self._blocking(item, how)])
+        return found
+
+    def _blocking(self, judged: JudgedMove, how: How) -> list[Finding]:
+        """Return the findings that speak against the target of a move."""
+        blocking = list(judged.blocking)
+        if judged.facts.guest.node in self.sources:
+            # No other target would help, and staying shuts the guest down too. The plan as a whole is refused.
+            blocking = [item for item in blocking if item.id not in CONSENTS]
+        if how is How.MAINTENANCE:
+            # A rule that prefers the source does not count once the source is in maintenance mode.
+            blocking = [item for item in blocking if item.evidence.get("cause") != "node-affinity"]
+        return blocking
 
     def _place_by_least_means(self, unit: tuple[Guest, ...]) -> TargetRefusals | None:
         """Place the guests in the first way that works. Return None, or what is in the way of the last one."""
@@ -554,6 +580,9 @@ class TargetSearch:
         if any(self.levels[name] < self.levels[source] for name in ha_choices for source in self.sources):
             why.note_ha_chooses_target(nodes, "it might choose a node with an older release")
             return False
+        if len({node.arch for node in self.state.nodes if node.name in ha_choices}) > 1:
+            why.note_ha_chooses_target(nodes, "it might choose a node with another CPU architecture")
+            return False
         for guest in unit:
             replicas = self.state.replicas_of(guest)
             if replicas and not ha_choices <= replicas:
@@ -595,14 +624,7 @@ class TargetSearch:
                 why.storage(node.name, disks, self.ledger)
                 return None
             judged = self.movers.judge(facts)
-            blocking = list(judged.blocking)
-            if guest.node in self.sources:
-                # No other target would help, and staying shuts the guest down too. The plan as a whole is refused.
-                blocking = [item for item in blocking if item.id not in CONSENTS]
-            if how is How.MAINTENANCE:
-                # A rule that prefers the source does not count once the source is in maintenance mode.
-                blocking = [item for item in blocking if item.evidence.get("cause") != "node-affinity"]
-            if blocking:
+            if blocking := self._blocking(judged, how):
                 why.blocked(node.name, blocking)
                 return None
             partners = [other for other in unit if other.vmid in self.affinity.unit(guest.vmid)]

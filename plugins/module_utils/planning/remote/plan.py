@@ -172,10 +172,12 @@ class RemotePlanner:
         home, target = self.home, self.target.state
         residents = (replace(guest, vmid=-guest.vmid) for guest in target.guests)
         departing = (replace(item.guest, node=self._joint_node_name(item.guest.node)) for item in self.departures)
+        source_nodes = (replace(node, name=self._joint_node_name(node.name)) for node in home.nodes)
         source_facts = (replace(item, name=self._joint_node_name(item.name)) for item in home.node_facts)
         source_storages = (replace(item, id=_mark_as_source(item.id), shared=False) for item in home.storages)
         return replace(
             target,
+            nodes=(*target.nodes, *source_nodes),
             guests=(*residents, *departing),
             guest_configs=tuple(map(_mapped_config, self.departures)),
             running=home.running,

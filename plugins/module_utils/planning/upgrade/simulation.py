@@ -23,6 +23,7 @@ from ..placement.affinity import Affinity, is_running
 from ..placement.bounds import cheapest_moves, seconds_at_least
 from ..placement.budgets import budgets_of
 from ..placement.capacity import resources_for_move
+from ..placement.causes import CLUSTER_FAULT
 from ..placement.downtime import with_downtimes
 from ..placement.estimate import Rates
 from ..placement.explain import TargetRefusals
@@ -290,7 +291,7 @@ class UpgradeSimulation:
         holding = [item for item in held if item.fate is Fate.HOLDS and item.guest in leaving]
         if holding:
             self.stays += held
-            self._skip_node(placing.source, holding[0], len(holding))
+            self._skip_node(placing.source, holding)
             return
         placed = placing.placed.values()
         # Guests that only make room are not counted.
@@ -382,14 +383,16 @@ class UpgradeSimulation:
         if apart := targets_to_separate(self.state, self.policy, self.known, self.homes):
             self.go_home(apart)
 
-    def _skip_node(self, node: str, first: Stay, count: int) -> None:
+    def _skip_node(self, node: str, holding: Sequence[Stay]) -> None:
         """Skip a node that a guest cannot leave. The node is not changed, and can host other guests."""
+        faulted = [stay for stay in holding if CLUSTER_FAULT in stay.findings]
+        first, count = (faulted or holding)[0], len(holding)
         self.left.append(SkippedNode(node, f"{first.label} cannot leave it: {first.why}{and_more(count - 1)}"))
         self.safe.add(node)
         self._add_step(node, StepKind.UPGRADE, 0.0, skipped=True)
         # A lock passes or is removed, so only pinned=skip gives the node up for it.
         locked = any(guest.lock for guest in self.state.guests_on(node) if is_running(guest))
-        if self.policy.pinned is Pinned.FAIL or (self.policy.pinned.shuts_down and locked):
+        if self.policy.pinned is Pinned.FAIL or faulted or (self.policy.pinned.shuts_down and locked):
             self.problems.append(f"{cannot_leave(first.label, node)}{first.why}{and_more(count - 1)}.")
         self._home_after([node])
 

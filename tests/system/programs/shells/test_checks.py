@@ -6,9 +6,12 @@ import json
 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.host import Output, ScriptHost
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.provided import _is_defined
-from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.discs import _monitor_command
+from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.discs import (
+    _monitor_command,
+    _mounts_command,
+)
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
-from ansible_collections.pve.mobility.plugins.module_utils.model.moves.discs import parse_tray_locks
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.discs import parse_disc_mounted, parse_tray_locks
 from tests.helpers.recovery_case import alive, datasets, vm
 from tests.integration.test_recover_datasets import CONTAINER, sh
 
@@ -85,12 +88,14 @@ def test_a_new_storage_id_reaches_the_snapshots_and_a_copy_is_checked_for_encryp
     assert lab.cluster.fs.read("nodes/pve1/qemu-server/100.conf").count("scsi0: vmdata:vm-100-disk-0") == 2
 
 
-def test_the_shell_shows_a_locked_tray(start):
-    lab = alive({100: vm(iso="local:iso/data.iso", mounted=["ide2"], replicate=[])}, nodes=["pve1"])
+def test_the_shell_shows_a_locked_tray_and_the_mount(start):
+    lab = alive({100: vm(iso="local:iso/data.iso", mounted=["ide2"], agent=1, replicate=[])}, nodes=["pve1"])
     root = start(lab).roots["pve1"]
     host = ScriptHost("pve1", lambda script: Output(0, root.sh(script)))
     (output,) = host.run(_monitor_command(Guest(100, "qemu", "pve1")))
     assert parse_tray_locks(json.loads(output.text)) == {"ide2": True}
+    (output,) = host.run(_mounts_command(Guest(100, "qemu", "pve1")))
+    assert parse_disc_mounted(json.loads(output.text)) is True
 
 
 def test_the_file_shows_which_storages_are_still_defined(start):
