@@ -78,17 +78,16 @@ def _find_power_times(state: ClusterState, guest: Guest) -> PowerTimes:
     return PowerTimes(shutdown_s, boot_s, assumed=tuple(assumed), startup=startup)
 
 
-def slowest_shutdown_s(state: ClusterState, guests: Sequence[Guest]) -> float:
-    """Return the seconds for which a node waits for these guests before it reboots."""
-    return max((power_times(state, guest).shutdown_s for guest in guests), default=0.0)
-
-
 def reboot_downtimes(state: ClusterState, guests: Iterable[Guest], absence_s: float) -> dict[int, float]:
-    """Return by VMID the downtime of guests that reboot with their node.
+    """Return by VMID the downtime of guests that reboot with their node."""
+    return downtimes_in_order({guest.vmid: power_times(state, guest) for guest in guests}, absence_s)
+
+
+def downtimes_in_order(times: Mapping[int, PowerTimes], absence_s: float) -> dict[int, float]:
+    """Return by VMID the downtime of guests with these times in one reboot.
 
     Each is also down for the shutdowns that follow its own, and for the startup delays before it.
     """
-    times = {guest.vmid: power_times(state, guest) for guest in guests}
     groups = group_by_key((times[vmid].startup.order, vmid) for vmid in sorted(times))
     found, off_s = {}, absence_s
     for _order, vmids in sorted(groups.items()):

@@ -4,12 +4,13 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from ...common.grouped import group_by_key
 from .budgets import DisruptionBudget
+from .downtime import PowerTimes, downtimes_in_order
 
 _VARIED = 16
 """How many claims from each end of an order are tried at its other end."""
@@ -26,8 +27,8 @@ class RoomClaim:
     :ivar targets: the nodes that would take them, the best first; none if they stay in any case.
     :ivar managed: how many of them are HA-managed.
     :ivar moving_s: the downtime that it adds if they leave.
-    :ivar staying_s: their downtime if they stay, from the moment at which the last guest of their node is off.
-    :ivar shutdown_s: the seconds for which their node waits for them.
+    :ivar absence_s: the seconds for which their node is away.
+    :ivar times: their shutdown and boot, by VMID.
     :ivar visitors: how many of them have their home on another node.
     """
 
@@ -37,9 +38,9 @@ class RoomClaim:
     targets: tuple[str, ...]
     managed: int
     moving_s: float
-    staying_s: float
-    shutdown_s: float
-    visitors: int = 0
+    absence_s: float
+    times: Mapping[int, PowerTimes]
+    visitors: int
 
 
 class ChoiceCost(NamedTuple):
@@ -65,17 +66,20 @@ def cost_of(
 ) -> ChoiceCost:
     """Return what it costs if only these of the claims get a target."""
     staying = [claim for claim in claims if claim not in moving]
-    slowest = Counter[str]()
-    for claim in staying:
-        slowest[claim.node] = max(slowest[claim.node], round(claim.shutdown_s))
     down = {vmid for claim in staying for vmid in claim.vmids}
-    seconds = sum(claim.staying_s + len(claim.vmids) * slowest[claim.node] for claim in staying)
+    seconds = sum(map(_staying_s, group_by_key((claim.node, claim) for claim in staying).values()))
     return ChoiceCost(
         over_budget=sum(max(0, len(budget.members.keys() & down | budget.down) - budget.limit) for budget in budgets),
         visitors=sum(claim.visitors for claim in staying),
         managed=sum(claim.managed for claim in staying if not claim.moving_s),
         seconds=round(seconds + sum(claim.moving_s for claim in moving)),
     )
+
+
+def _staying_s(claims: Sequence[RoomClaim]) -> float:
+    """Return the downtime of guests of one node that stay together."""
+    times = {vmid: item for claim in claims for vmid, item in claim.times.items()}
+    return sum(downtimes_in_order(times, claims[0].absence_s).values())
 
 
 def share_memory(claims: Sequence[RoomClaim], room: Mapping[str, int], budgets: Sequence[DisruptionBudget]) -> Shares:
@@ -88,7 +92,7 @@ def share_memory(claims: Sequence[RoomClaim], room: Mapping[str, int], budgets: 
     protected = {vmid for budget in budgets for vmid in budget.members}
 
     def worth(claim: RoomClaim) -> tuple[bool, bool, bool, float]:
-        saved_s = claim.staying_s + claim.shutdown_s - claim.moving_s
+        saved_s = _staying_s([claim]) - claim.moving_s
         is_protected = not protected.isdisjoint(claim.vmids)
         return is_protected, bool(claim.visitors), bool(claim.managed and not claim.moving_s), saved_s / claim.size
 

@@ -11,7 +11,7 @@ from ...model.moves.move import Mode, MoveFacts
 from ...model.verdicts.lifelines import is_lifeline
 from .affinity import is_running
 from .budgets import DisruptionBudget, budgets_of
-from .downtime import power_times, slowest_shutdown_s
+from .downtime import power_times
 from .estimate import Rates
 from .placed import PlacedGuest
 from .plan import How
@@ -30,11 +30,27 @@ def choose_stayers(search: TargetSearch) -> None:
     """Improve a finished search: keep the guests up that matter, and those here whose move would take longer."""
     if not search.policy.pinned.shuts_down:
         return
-    budgets = budgets_of(search.state.guests, search.policy.max_down, search.policy.failing)
+    budgets = _budgets(search)
     _keep_those_better_off_here(search, budgets)
-    if _give_room_to_those_that_matter(search, budgets):
-        _keep_those_better_off_here(search, budgets)
+    if search.lacks_room:
+        before = cost_of_choice(search)
+        # The checks may refuse what the numbers allow.
+        with search.attempt(lambda: cost_of_choice(search) < before):
+            _share_memory_again(search, budgets)
+            _keep_those_better_off_here(search, budgets)
     search.held = dict(sorted(search.held.items()))
+
+
+def cost_of_choice(search: TargetSearch) -> ChoiceCost:
+    """Return what the restarts and the shutdowns of a finished search cost."""
+    rates = Rates.of(search.state, search.policy.judge.thresholds)
+    staying = [_claim(search, (guest,), [], rates) for guest in _going_down(search)]
+    moving = {_claim(search, (item.guest,), [[item]], rates) for item in search.placed.values()}
+    return cost_of([*staying, *moving], moving, _budgets(search))
+
+
+def _budgets(search: TargetSearch) -> Sequence[DisruptionBudget]:
+    return budgets_of(search.state.guests, search.policy.max_down, search.policy.failing)
 
 
 def _going_down(search: TargetSearch) -> list[Guest]:
@@ -64,27 +80,22 @@ def _keep_those_better_off_here(search: TargetSearch, budgets: Sequence[Disrupti
             search.hold((item.guest,), reason)
 
 
-def _give_room_to_those_that_matter(search: TargetSearch, budgets: Sequence[DisruptionBudget]) -> bool:
-    """Share the memory of the targets again if a guest has found no room. Return whether that has helped."""
-    if not any(item.why.room and is_running(item.guest) for item in search.held.values()):
-        return False
-    claims = _claims(search)
-    before = _cost(search, claims, budgets)
-    movable = [search.placed[claim.vmids[0]] for claim in claims if claim.vmids[0] in search.placed]
-    ledger = search.ledger.copy()
-    ledger.relaxed = True
-    for item in movable:
-        ledger.give(item.target, item.need)
-    room = {node.name: max(0, ledger.memory_left(node.name)) for node in search.open_nodes}
-    shares = share_memory(claims, room, budgets)
-    if cost_of(claims, shares, budgets) >= before:
-        return False
-    # The checks may refuse what the numbers allow.
-    with search.attempt(lambda: _cost(search, _claims(search), budgets) < before):
-        for item in movable:
-            search.undo_placement(item.guest.vmid)
-        _place_as_shared(search, [claim for claim in claims if claim.targets], shares)
-    return _cost(search, _claims(search), budgets) < before
+def _share_memory_again(search: TargetSearch, budgets: Sequence[DisruptionBudget]) -> None:
+    """Place the running guests again, so that those stay whose downtime matters least."""
+    units: dict[Unit, str | None] = {item.why.unit: None for item in search.held.values() if is_running(item.guest)}
+    for item in list(search.placed.values()):
+        if item.guest.running and item.how is How.REQUEST and search.moves_alone(item):
+            units[item.guest,] = search.undo_placement(item.guest.vmid).target
+    rates = Rates.of(search.state, search.policy.judge.thresholds)
+    search.ledger.relaxed = True
+    claims = []
+    for unit, target in units.items():
+        has_no_choice = any(guest.vmid in search.policy.staying or search.is_left_to_ha(guest) for guest in unit)
+        claims.append(_claim(search, unit, [] if has_no_choice else search.mildest_ways(unit, target), rates))
+    room = {node.name: max(0, search.ledger.memory_left(node.name)) for node in search.open_nodes}
+    search.ledger.relaxed = False
+    open_claims = [claim for claim in claims if claim.targets or search.held.keys().isdisjoint(claim.vmids)]
+    _place_as_shared(search, open_claims, share_memory(claims, room, budgets))
 
 
 def _place_as_shared(search: TargetSearch, claims: Sequence[RoomClaim], shares: Shares) -> None:
@@ -100,48 +111,27 @@ def _place_as_shared(search: TargetSearch, claims: Sequence[RoomClaim], shares: 
         search.place_unit(unit)
 
 
-def _cost(search: TargetSearch, claims: Sequence[RoomClaim], budgets: Sequence[DisruptionBudget]) -> ChoiceCost:
-    return cost_of(claims, {claim for claim in claims if claim.vmids[0] in search.placed}, budgets)
-
-
-def _claims(search: TargetSearch) -> list[RoomClaim]:
-    """Return a claim for the running guests that stay, and for each whose target could still change."""
-    rates = Rates.of(search.state, search.policy.judge.thresholds)
-    homes = search.policy.judge.homes
-    found = []
-    for unit, why in {item.why.unit: item.why for item in search.held.values() if is_running(item.guest)}.items():
-        nodes = [node for node in search.open_nodes if why.lacks_only_room(node.name)]
-        nodes.sort(key=lambda node: node.name != homes.get(unit[0].vmid))
-        restarting = [search.facts_for(guest, nodes[0]) for guest in unit if nodes and guest.type == "lxc"]
-        found.append(_claim(search, unit, [node.name for node in nodes], restarting, rates))
-    for item in search.placed.values():
-        if item.guest.running and item.how is How.REQUEST and search.moves_alone(item):
-            # A guest that restarts has got the target that spares it further restarts.
-            restarting = [item.judged.facts] if item.judged.facts.mode is Mode.RESTART else []
-            others = [] if restarting else search.targets_as_good(item)
-            found.append(_claim(search, (item.guest,), [item.target, *others], restarting, rates))
-    return found
-
-
-def _claim(
-    search: TargetSearch, unit: Unit, targets: Sequence[str], restarting: Sequence[MoveFacts], rates: Rates
-) -> RoomClaim:
+def _claim(search: TargetSearch, unit: Unit, ways: Sequence[Sequence[PlacedGuest]], rates: Rates) -> RoomClaim:
     """Return the size of a group of guests, and what it costs if they leave or stay.
 
-    :param restarting: the moves of those of the guests that would restart.
+    :param ways: the guests as placed on each node that would take them.
     """
     state, node = search.state, unit[0].node
-    absence_s = search.policy.absences.get(node, _DRAINED_S)
+    costs = {}
+    for way in ways:
+        restarts = [item.judged.facts for item in way if item.judged.facts.mode is Mode.RESTART]
+        costs[way[0].target] = sum(_more_restarts(search, move) * restart_downtime_s(move, rates) for move in restarts)
+    moving_s = min(costs.values(), default=0.0)
     return RoomClaim(
         vmids=tuple(guest.vmid for guest in unit),
         node=node,
         size=max(1, sum(guest.memory_in_use for guest in unit if guest.running)),
-        targets=tuple(dict.fromkeys(targets)),
+        targets=tuple(target for target, cost in costs.items() if cost == moving_s),
         visitors=sum(map(search.policy.is_visitor, unit)),
-        managed=sum(map(state.managed, unit)),
-        moving_s=sum(_more_restarts(search, facts) * restart_downtime_s(facts, rates) for facts in restarting),
-        staying_s=sum(absence_s + power_times(state, guest).boot_s for guest in unit),
-        shutdown_s=slowest_shutdown_s(state, unit),
+        managed=sum(state.managed(guest) and guest.type == "qemu" for guest in unit),
+        moving_s=moving_s,
+        absence_s=search.policy.absences.get(node, _DRAINED_S),
+        times={guest.vmid: power_times(state, guest) for guest in unit},
     )
 
 

@@ -39,6 +39,8 @@ from .ways import Means
 
 ENOUGH = 2
 """How many targets of the same worth have to pass before the one with the fewest warnings is taken."""
+COMPARED = 4
+"""How many targets of a guest are considered when memory is shared."""
 EXCLUDED = "it is excluded"
 SPARE = 1.0
 """The percentage of a target's memory that no plan fills. Guests use a little more or less when their turn comes."""
@@ -83,6 +85,8 @@ class TargetSearch:
     """The guests that leave each node to make room. Guests that are placed there afterwards wait for them."""
     means: dict[int, Means] = field(default_factory=dict)
     """What may be done to each guest that cannot leave as it is."""
+    lacks_room: bool = False
+    """Whether a guest has had to do without a way because its targets were full."""
     networks: LocalNetworks = field(init=False)
     partners: dict[int, set[int]] = field(default_factory=dict, init=False)
 
@@ -206,11 +210,11 @@ class TargetSearch:
         """Return the guests that this one needs on its node, except where HA chooses the target."""
         guest = self.state.guest(vmid)
         peers = self.networks.needed_peers(guest) if guest is not None else []
-        if guest is None or not peers or self._is_left_to_ha(guest):
+        if guest is None or not peers or self.is_left_to_ha(guest):
             return set()
-        return {peer.vmid for peer in peers if not self._is_left_to_ha(peer)}
+        return {peer.vmid for peer in peers if not self.is_left_to_ha(peer)}
 
-    def _is_left_to_ha(self, guest: Guest) -> bool:
+    def is_left_to_ha(self, guest: Guest) -> bool:
         return guest.vmid in self.affinity.places and self._how_to_move((guest,)) is How.MAINTENANCE
 
     def _may_leave(self, vmid: int) -> bool:
@@ -275,6 +279,7 @@ class TargetSearch:
             hindrance = self._place_on_best_node(unit)
             if hindrance is not None and hindrance.room:
                 hindrance = self._place_by_making_room(unit, hindrance)
+                self.lacks_room |= hindrance is not None
             if hindrance is None:
                 break
         return hindrance
@@ -350,12 +355,40 @@ class TargetSearch:
         self.ledger.relaxed = False
         return bool(found)
 
-    def targets_as_good(self, item: PlacedGuest) -> list[str]:
-        """Return the nodes that rules allow a placed guest, and that cost it no replica, backup or placement rule."""
-        unit = (item.guest,)
-        grades = self._grades(unit)
-        allowed = (node.name for node in self._allowed(unit, item.how, TargetRefusals(unit)))
-        return [name for name in allowed if grades.get(name, FLAWLESS) <= grades.get(item.target, FLAWLESS)]
+    def mildest_ways(self, unit: tuple[Guest, ...], as_good_as: str | None) -> list[list[PlacedGuest]]:
+        """Return the guests as placed on each of some nodes that would take them, with a restart only if need be.
+
+        :param as_good_as: a node than which no other may cost them more replicas, backups or placement rules.
+        """
+        how, grades = self._how_to_move(unit), self._grades(unit)
+        nodes = self.candidates(unit, how, TargetRefusals(unit))
+        if as_good_as is not None:
+            nodes = [node for node in nodes if grades.get(node.name, FLAWLESS) <= grades.get(as_good_as, FLAWLESS)]
+            nodes.sort(key=lambda node: node.name != as_good_as)
+        allowed = self._allowed_means(unit)
+        for means in allowed[1:] or allowed:
+            self.means |= {guest.vmid: means for guest in unit}
+            tried = (self._try_target(unit, node, how, TargetRefusals(unit)) for node in nodes)
+            if found := list(islice(filter(None, tried), COMPARED)):
+                return found
+        return []
+
+    def send_visitors_home(self) -> bool:
+        """Free the targets of guests whose home is done, and who would return anyway. Return whether there are any."""
+        for vmid, home in sorted(self.policy.judge.homes.items()):
+            guest = self.state.guest(vmid)
+            if guest is None or guest.node not in self.staying or guest.node == home or home in self.worse:
+                continue
+            if self._has_no_ties(guest) and self.place_on((guest,), home):
+                self.ledger.give(guest.node, ResourceNeed.memory_of([guest]))
+                self.freed[guest.node] = (*self.freed.get(guest.node, ()), vmid)
+        return bool(self.freed)
+
+    def _has_no_ties(self, guest: Guest) -> bool:
+        """Return whether a guest on a target can move by itself, to make room."""
+        vmid = guest.vmid
+        is_free = vmid not in self.placed and vmid not in self.policy.staying
+        return is_free and len(self.affinity.unit(vmid)) == 1 and not self.placement.of(vmid)
 
     def _urgency(self, unit: tuple[Guest, ...]) -> tuple[int, int, bool, int, int]:
         """Return the sort key of a group: fewest possible nodes first, then who spares a restart, then most memory."""
@@ -710,10 +743,7 @@ class TargetSearch:
             for guest in self.state.guests_on(node)
             if self.ledger.memory_taken_by(ResourceNeed.memory_of([guest])) >= lack
             and (guest.type == "qemu" or (self.ledger.relaxed and not self._is_in_budget(guest)))
-            and guest.vmid not in self.placed
-            and guest.vmid not in self.policy.staying
-            and len(self.affinity.unit(guest.vmid)) == 1
-            and not self.placement.of(guest.vmid)
+            and self._has_no_ties(guest)
             and guest.vmid not in self.placement.home
         ]
         return sorted(found, key=lambda guest: (guest.type != "qemu", guest.maxmem, guest.vmid))

@@ -37,7 +37,7 @@ from ..placement.relaxing import targets_to_separate
 from ..placement.repair import Repair
 from ..placement.schedule import Job
 from ..placement.shutdowns import judge_shutdowns
-from ..placement.stayers import choose_stayers
+from ..placement.stayers import choose_stayers, cost_of_choice
 from ..placement.steps import TimedMoves, schedule_moves
 from ..placement.targets import TargetSearch
 from .detours import DetourSearch
@@ -281,7 +281,7 @@ class UpgradeSimulation:
     def _simulate_round(self, placing: TargetSearch, limited_by: str) -> None:
         """Add the moves, upgrades and returns of one round, or skip its node if a guest cannot leave."""
         numbers = {node: number for number, node in enumerate(placing.sources, len(self.steps) + 1)}
-        choose_stayers(placing)
+        placing = self._with_stayers(placing)
         held: list[Stay] = []
         for node, number in numbers.items():
             of_node = [stay_of(item, number, self.policy) for item in placing.held.values() if item.guest.node == node]
@@ -312,6 +312,18 @@ class UpgradeSimulation:
             sent = [item for item in placed if item.how is How.MAINTENANCE and steps[item.guest.vmid] == number]
             self._fail_back(node, sent, number)
         self._home_after(placing.sources, placing.placed)
+
+    def _with_stayers(self, placing: TargetSearch) -> TargetSearch:
+        """Return the finished search, or one in which guests return early if that spares others their downtime."""
+        choose_stayers(placing)
+        if not (placing.lacks_room and placing.policy.returning and self.policy.pinned.shuts_down):
+            return placing
+        other = self._new_target_search(*placing.sources)
+        if not other.send_visitors_home():
+            return placing
+        other.place()
+        choose_stayers(other)
+        return min(placing, other, key=cost_of_choice)
 
     def _add_round(
         self, nodes: Sequence[str], kind: StepKind, limited_by: str, found: TimedMoves | None = None
