@@ -113,11 +113,27 @@ def _times_off(lab: Lab, since: float) -> Iterator[tuple[int, int, int]]:
 
 def rebooting_each_node(cluster: dict[str, Any]) -> dict[int, float]:
     """Return the downtime of each guest if the nodes just reboot, one after the other."""
-    lab = Lab.from_dict(copy.deepcopy(cluster))
+    lab = Lab.from_dict(_without_kills(cluster))
     lab.advance(240)
     for node in cluster["nodes"]:
         _reboot(lab, node)
     return downtimes(lab)
+
+
+def _without_kills(cluster: dict[str, Any]) -> dict[str, Any]:
+    """Return a copy of the cluster in whose reboots each guest shuts down cleanly.
+
+    HA cuts the power of a VM after 60 s, which is quicker than any shutdown. Where it would, its guests only keep their
+    place in the order: last down, and first up.
+    """
+    cluster = copy.deepcopy(cluster)
+    managed = [guest for guest in cluster["guests"].values() if guest.get("ha")]
+    if any(int(guest.get("shutdown", "0s").removesuffix("s")) >= 60 for guest in managed):
+        cluster.pop("ha", None)
+        for guest in managed:
+            del guest["ha"]
+            guest |= {"onboot": 1, "startup": "order=0,down=400"}
+    return cluster
 
 
 def _reboot(lab: Lab, name: str) -> None:

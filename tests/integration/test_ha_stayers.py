@@ -150,3 +150,17 @@ def test_giving_up_fails_until_the_printed_commands_have_given_it_back():
     lab.advance(600)
     assert not upgrade(lab, state="abandoned").error
     assert settings(lab) == before and not records(lab)
+
+
+def test_a_vm_that_ha_might_send_to_a_full_node_migrates_live_and_is_protected_during_the_installation():
+    nodes = {"pve1": {}, "pve2": {"memory": "16G"}, "pve3": {}}
+    lab = start({101: MAIL | {"memory_used": "24G"}}, ha=PREFERRED, nodes=nodes)
+    seen = []
+
+    def look(_node):
+        lab.advance(60)
+        seen.extend((row["node"], row["hastate"]) for row in lab.get("/cluster/resources", {"type": "vm"}))
+
+    assert not upgrade(lab, before=look).error
+    assert seen == [("pve3", "started")]
+    assert hardware(lab)[101][:2] == ("pve1", True) and not tasks(lab, "qmshutdown", 101)

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Takes the HA-managed guests that stay on a node out of HA's hands for the time of that node, and gives them back.
+"""Takes guests out of HA's hands that maintenance mode must not migrate, and gives them back.
 
 In the state ``ignored``, a guest keeps running in maintenance mode, and is shut down and started like any other
 (docs/proxmox-ve.md §7.6).
@@ -8,7 +8,7 @@ In the state ``ignored``, a guest keeps running in maintenance mode, and is shut
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
 
@@ -39,44 +39,49 @@ _RECOVERING_POLICIES = ("failover", "migrate")
 """The values of ``shutdown_policy`` with which guests do not wait for a node that reboots."""
 
 
-def take(run: UpgradeRun, name: str) -> None:
+def take(run: UpgradeRun, name: str, leaving: Collection[int] = ()) -> None:
     """Make HA ignore the running guests that stay on the node, and let the node start them when it boots.
 
+    :param leaving: further guests to ignore, until the drain has migrated them.
     :raises MobilityError: HA still manages one, so maintenance mode would migrate it.
     """
-    running = [guest for guest in run.stayers(name) if guest.running]
-    managed = [guest for guest in running if guest.managed]
-    if not managed:
+    node = run.progress.nodes[name]
+    vmids = node.staying.union(leaving)
+    guests = run.task.resources().guests if vmids else ()
+    running = [guest for guest in guests if guest.vmid in vmids and guest.node == name and guest.running]
+    if not any(guest.hastate for guest in running):
         return
-    node, states = run.progress.nodes[name], _read_states(run)
-    state = collect_snapshot(run.session, SnapshotParts(_PARTS, Selector(node.staying)))
+    states = _read_states(run)
+    state = collect_snapshot(run.session, SnapshotParts(_PARTS, Selector(vmids)))
     stayers = [item for group in plan_shutdowns(state, running, 0) for item in group]
     has_delays = any(item.startup.up_s for item in stayers)
     changes = {}
     for item in stayers:
         guest = item.guest
-        if states.get(guest.sid) != "started":
+        if states.get(guest.sid) == "started":
+            node.ha_states[guest.sid] = "started"
+        if guest.sid not in node.ha_states:
             continue
         config = run.session.retry(partial(run.session.get, f"{guest.path}/config"))
-        changes[guest] = _options_for_boot(item, has_delays=has_delays)
-        before = {key: str(config.get(key, "")) for key in changes[guest]}
-        node.boot_options[guest.sid] = before | node.boot_options.get(guest.sid, {})
-        node.ha_states[guest.sid] = states[guest.sid]
+        wanted = {} if guest.vmid in leaving else _options_for_boot(item, has_delays=has_delays)
+        changes[guest] = {key: value for key, value in wanted.items() if str(config.get(key)) != value}
+        for key in changes[guest]:
+            node.boot_options.setdefault(guest.sid, {}).setdefault(key, str(config.get(key, "")))
         if _can_run_elsewhere(state, guest):
             node.recoverable |= {guest.vmid}
     run.save()
     for guest, options in changes.items():
         set_guest_options(run, guest, options)
-        set_ha_state(run, guest.sid, "ignored")
-        run.say(guest.label, f"is ignored by HA until {name} is in service again", "yellow")
-    _await_dropped(run, [guest for guest in managed if guest.sid in node.ha_states])
+        if states.get(guest.sid) == "started":
+            set_ha_state(run, guest.sid, "ignored")
+            until = "drained" if guest.vmid in leaving else "in service again"
+            run.say(guest.label, f"is ignored by HA until {name} is {until}", "yellow")
+    _await_dropped(run, list(changes))
 
 
 def _options_for_boot(item: Shutdown, *, has_delays: bool) -> dict[str, str]:
     """Return the options with which the node starts a guest as HA would: behind no other guest's startup delay."""
-    options = {}
-    if item.config is None or not item.config.onboot:
-        options["onboot"] = "1"
+    options = {"onboot": "1"}
     if has_delays and not item.servers:
         options["startup"] = f"order=0,down={item.startup.down_s}" if item.startup.down_s else "order=0"
     return options
@@ -108,7 +113,7 @@ def _read_states(run: UpgradeRun) -> dict[str, str]:
 def give_back(run: UpgradeRun, name: str, *, is_over: bool = True) -> None:
     """Let HA manage those guests of the node again for which that is safe now. A state that a user has set stays.
 
-    :param is_over: whether this run has ended its work on the node. Until then, only guests that are down go back.
+    :param is_over: whether this run has ended its work on the node. Until then, those that run on it stay ignored.
     """
     node = run.progress.nodes[name]
     if not node.ha_states:
@@ -139,7 +144,7 @@ def _safe_state(run: UpgradeRun, name: str, guest: Guest, *, is_over: bool) -> s
     is_owed = any(debt.vmid == guest.vmid for debt in run.lease.record.stopped)
     if not guest.running and not is_owed and halted_by(session, guest, [guest.node]):
         return "stopped"
-    if not is_over:
+    if not is_over and guest.node == name:
         return ""
     if is_owed and not guest.running:
         # After a plain reboot too, HA tries other nodes for a guest that does not start.

@@ -35,7 +35,7 @@ from ..move.policy import resolve_placement
 from ..move.thin_space import add_up_thin_space
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
 from ..snapshot.link_speeds import with_link_speeds
-from . import staying
+from . import ha_stayers, staying
 from .effect import old_vms
 from .meanwhile import guests_running_if_long
 from .readiness import wait_for_moves, wait_for_tasks, wait_until_listed
@@ -67,6 +67,8 @@ class _RoundReport(Report):
 def drain_nodes(run: UpgradeRun, names: Sequence[str], plan: Plan | None) -> None:
     """Move the guests of the nodes as planned. Without a plan, plan for each node now."""
     if plan is not None:
+        for step in (step for step in plan.steps if step.node in names):
+            ha_stayers.take(run, step.node, [move.guest for move in plan.moves_of(step) if move.steered])
         try:
             _drain(run, names, plan=as_one_step(plan, [step for step in plan.steps if step.node in names]))
             return

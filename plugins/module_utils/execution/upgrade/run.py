@@ -149,7 +149,7 @@ class UpgradeRun:
         flags += [RecordFlag("onboot", str(vmid)) for node in nodes.values() for vmid in sorted(node.onboot)]
         for node in nodes.values():
             flags += [RecordFlag(FROM_HA, f"{sid} {state}") for sid, state in node.ha_states.items()]
-            flags += [RecordFlag(BOOT_OPTIONS, sid) for sid, options in node.boot_options.items() if options]
+            flags += [RecordFlag(BOOT_OPTIONS, sid) for sid in node.boot_options]
         flags += [flag for flag in self.lease.record.flags if flag.kind == RULE_DISABLED]
         self.lease.save(
             step=printable_line(describe(self.progress)),

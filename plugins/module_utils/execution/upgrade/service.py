@@ -37,6 +37,7 @@ def set_maintenance(run: UpgradeRun, name: str, active: bool, *, wait: bool = Tr
         wait=wait,
         timeout=run.request.maintenance_timeout,
         restart_follows=True,
+        has_ignored=bool(run.progress.nodes[name].ha_states),
         asked_before=run.progress.nodes[name].maintenance,
         accepts_deaths=LIVE_MOVES_KILL in (run.request.options.get("accept") or ()),
         accepts_failed_guests=GUESTS_CHECK in run.request.accept_checks,
@@ -75,6 +76,8 @@ def take_out_of_service(run: UpgradeRun, names: Sequence[str]) -> None:
     run.save()
     noout.set_noout(run.session, [flag for node in nodes.values() for flag in node.noout], run.host)
     _set_maintenance_together(run, names, True)
+    for name in names:
+        ha_stayers.give_back(run, name, is_over=False)
 
 
 def _missing_noout(run: UpgradeRun, name: str) -> list[str]:

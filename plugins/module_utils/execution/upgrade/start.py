@@ -266,7 +266,7 @@ def _make_plan(
     wanted = _needs_for_planner(task, earlier, state, needs)
     done = earlier.nodes_at(NodeStep.DONE) if earlier else []
     policy = replace(task.policy(choices, wanted), canary=not done, failing=failing_now(task, state.guests))
-    policy = replace(policy, major=choices.major, own_restart="restart" in task.request.hooks)
+    policy = replace(policy, major=choices.major, own_restart="restart" in task.request.hooks, steers=True)
     policy = policy.with_debts(away, debts.changes)
     if earlier is None:
         require_stay_matches(policy, state.guests)

@@ -23,6 +23,7 @@ class PlacedGuest:
     :ivar after: the VMIDs of the guests that have to leave the target first.
     :ivar reason: why this target was chosen.
     :ivar not_live: what keeps a VM that restarts from moving live.
+    :ivar steered: whether it is migrated while HA ignores it, instead of by maintenance mode.
     """
 
     judged: JudgedMove
@@ -33,6 +34,7 @@ class PlacedGuest:
     after: tuple[int, ...] = ()
     reason: str = ""
     not_live: tuple[Finding, ...] = ()
+    steered: bool = False
 
     @property
     def guest(self) -> Guest:

@@ -100,6 +100,7 @@ class Move:
     :ivar pending: the keys of the pending changes that its restart applies.
     :ivar killed_after: the seconds after which HA kills the guest if it has not shut down; 0 if HA does not.
     :ivar boot: the seconds after its start for which a guest counts as down, unless it is seen to serve.
+    :ivar steered: whether HA ignores the guest for the move, because maintenance mode might choose an unfit target.
     :ivar reason: why this target was chosen. It is for the trace, and is not saved.
     """
 
@@ -138,6 +139,7 @@ class Move:
     pending: tuple[str, ...] = ()
     killed_after: int = 0
     boot: float = 0.0
+    steered: bool = False
     reason: str = field(default="", compare=False, metadata=UNSAVED)
 
     @property

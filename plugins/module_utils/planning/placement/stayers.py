@@ -14,7 +14,6 @@ from .budgets import DisruptionBudget, budgets_of
 from .downtime import power_times
 from .estimate import Rates
 from .placed import PlacedGuest
-from .plan import How
 from .policy import Pinned
 from .shortage import ChoiceCost, RoomClaim, Shares, cost_of, share_memory
 from .targets import TargetSearch
@@ -38,6 +37,7 @@ def choose_stayers(search: TargetSearch) -> None:
         with search.attempt(lambda: cost_of_choice(search) < before):
             _share_memory_again(search, budgets)
             _keep_those_better_off_here(search, budgets)
+    search.steer_where_ha_may_err()
     search.held = dict(sorted(search.held.items()))
 
 
@@ -84,14 +84,14 @@ def _share_memory_again(search: TargetSearch, budgets: Sequence[DisruptionBudget
     """Place the running guests again, so that those stay whose downtime matters least."""
     units: dict[Unit, str | None] = {item.why.unit: None for item in search.held.values() if is_running(item.guest)}
     for item in list(search.placed.values()):
-        if item.guest.running and item.how is How.REQUEST and search.moves_alone(item):
+        if item.guest.running and search.moves_alone(item) and search.has_choice((item.guest,)):
             units[item.guest,] = search.undo_placement(item.guest.vmid).target
     rates = Rates.of(search.state, search.policy.judge.thresholds)
     search.ledger.relaxed = True
     claims = []
     for unit, target in units.items():
-        has_no_choice = any(guest.vmid in search.policy.staying or search.is_left_to_ha(guest) for guest in unit)
-        claims.append(_claim(search, unit, [] if has_no_choice else search.mildest_ways(unit, target), rates))
+        ways = search.mildest_ways(unit, target) if search.has_choice(unit) else []
+        claims.append(_claim(search, unit, ways, rates))
     room = {node.name: max(0, search.ledger.memory_left(node.name)) for node in search.open_nodes}
     search.ledger.relaxed = False
     open_claims = [claim for claim in claims if claim.targets or search.held.keys().isdisjoint(claim.vmids)]

@@ -56,6 +56,7 @@ class TargetSearch:
     :ivar worse: nodes to avoid if possible.
     :ivar beside: other nodes that are emptied at the same time.
     :ivar reserved: memory by node that is used last, because guests with few choices will need it.
+    :ivar steers: whether HA may be told to ignore a guest, so that the plan can choose its target.
     :ivar ledger: the room that is left on each node; it is used up as guests are placed.
     """
 
@@ -68,6 +69,7 @@ class TargetSearch:
     beside: tuple[str, ...] = ()
     later: Collection[str] = ()
     reserved: Mapping[str, int] = field(default_factory=dict)
+    steers: bool = False
     placed: dict[int, PlacedGuest] = field(default_factory=dict)
     held: dict[int, HeldGuest] = field(default_factory=dict)
     arriving: dict[str, frozenset[int]] = field(default_factory=dict)
@@ -210,11 +212,11 @@ class TargetSearch:
         """Return the guests that this one needs on its node, except where HA chooses the target."""
         guest = self.state.guest(vmid)
         peers = self.networks.needed_peers(guest) if guest is not None else []
-        if guest is None or not peers or self.is_left_to_ha(guest):
+        if guest is None or not peers or self._is_left_to_ha(guest):
             return set()
-        return {peer.vmid for peer in peers if not self.is_left_to_ha(peer)}
+        return {peer.vmid for peer in peers if not self._is_left_to_ha(peer)}
 
-    def is_left_to_ha(self, guest: Guest) -> bool:
+    def _is_left_to_ha(self, guest: Guest) -> bool:
         return guest.vmid in self.affinity.places and self._how_to_move((guest,)) is How.MAINTENANCE
 
     def _may_leave(self, vmid: int) -> bool:
@@ -552,7 +554,7 @@ class TargetSearch:
         why = TargetRefusals(unit, frozenset().union(*(self.state.replicas_of(guest) for guest in unit)))
         how, rank = self._how_to_move(unit), self._ranking(unit)
         nodes = sorted(self._allowed(unit, how, why), key=rank)
-        if how is How.MAINTENANCE and not self._may_ha_choose(unit, nodes, why):
+        if how is How.MAINTENANCE and not self._may_steer(unit) and not self._may_ha_choose(unit, nodes, why):
             return why
         best: list[tuple[int, list[PlacedGuest]]] = []
         last_resort: list[tuple[int, list[PlacedGuest]]] = []
@@ -602,6 +604,24 @@ class TargetSearch:
                         why.blocked(other.name, found)
                 return
 
+    def _may_steer(self, unit: tuple[Guest, ...]) -> bool:
+        return self.steers and len(unit) == 1 and is_running(unit[0])
+
+    def has_choice(self, unit: tuple[Guest, ...]) -> bool:
+        """Return whether the plan decides if these guests leave, and where they go."""
+        if any(guest.vmid in self.policy.staying for guest in unit):
+            return False
+        return self._how_to_move(unit) is How.REQUEST or self._may_steer(unit)
+
+    def steer_where_ha_may_err(self) -> None:
+        """Mark the guests that HA has to ignore for their migration, because it might choose an unfit target."""
+        for vmid, item in sorted(self.placed.items()):
+            unit = self._unit(vmid)
+            if item.how is How.MAINTENANCE and self._may_steer(unit):
+                self.undo_placement(vmid)
+                steered = not self._may_ha_choose(unit, [], TargetRefusals(unit))
+                self._commit_placement([replace(item, steered=steered)], ())
+
     def _may_ha_choose(self, unit: tuple[Guest, ...], nodes: list[Node], why: TargetRefusals) -> bool:
         """Return whether every node that the HA manager might choose is safe for the guests.
 
@@ -622,7 +642,7 @@ class TargetSearch:
                 why.note_ha_chooses_target(nodes, "it might choose a node without a replica")
                 return False
         ledger = replace(self.ledger, relaxed=True)
-        left_to_ha = [item for item in self.placed.values() if item.how is How.MAINTENANCE]
+        left_to_ha = [item for item in self.placed.values() if item.how is How.MAINTENANCE and not item.steered]
         for name in sorted(ha_choices):
             others = (item.guest for item in left_to_ha if item.target != name)
             along = [guest for guest in others if name in self.affinity.stable_nodes(guest.vmid, self.staying)]

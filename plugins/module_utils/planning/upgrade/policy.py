@@ -65,6 +65,7 @@ class UpgradePolicy(Policy):
     :ivar api_nodes: nodes through which the API can be reached; empty for the one that gave the snapshot.
     :ivar major: whether nodes of Proxmox VE 8 go to 9.
     :ivar own_restart: whether the user's own hook reboots the nodes.
+    :ivar steers: whether the plan is for ``rolling_upgrade``, which can tell HA to ignore a guest for its migration.
     """
 
     homing: Homing = Homing.NEVER
@@ -80,6 +81,7 @@ class UpgradePolicy(Policy):
     api_nodes: frozenset[str] = frozenset()
     major: bool = False
     own_restart: bool = False
+    steers: bool = False
 
     @classmethod
     def of(cls, policy: Policy) -> UpgradePolicy:

@@ -254,6 +254,7 @@ class UpgradeSimulation:
             worse=worse,
             beside=beside,
             later=later,
+            steers=self.policy.steers and self.policy.pinned.shuts_down,
             reserved=self._reserved_memory(sorted(later, key=natural_sort_key)),
         )
 
