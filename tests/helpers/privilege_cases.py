@@ -45,7 +45,7 @@ ON_THIN = {
     "storages": {"thin": {"type": "lvmthin", "vgname": "pve", "thinpool": "data"}},
     "guests": {100: {"node": "pve1", "agent": 1, "disk": "thin:1G,discard=on"}},
 }
-WITH_DISC = {"guests": {100: {**CLUSTER["guests"][100], "iso": "local:iso/setup.iso", "agent": 1}}}
+WITH_DISC = {"guests": {100: {**CLUSTER["guests"][100], "iso": "local:iso/setup.iso", "udev": False}}}
 KEPT_APART = {
     "guests": {99 + n: {"node": f"pve{n}", "memory": "1G", "disk": "ceph:8G", "ha": True} for n in (1, 2, 3)},
     "ha": {
