@@ -82,6 +82,7 @@ REFUSED = [
     ),
     ("remote-cpu-model", {"guest": {"cpu": "custom-avx"}, "cpu_models": {"avx": {"flags": "+avx"}}}, {}),
     ("memory-too-big", {"guest": {"memory": "16G"}, "remote": {"node_defaults": NET | {"memory": "8G"}}}, {}),
+    ("cpu-arch", {"remote": {"node_defaults": NET | {"cpu": {"arch": "aarch64", "flags": "fp asimd aes"}}}}, {}),
     ("machine-too-new version-backwards", {"remote": {"node_defaults": NET | {"release": "9.0"}}}, {}),
     (
         "remote-mapped-device",
