@@ -123,7 +123,7 @@ def test_an_interrupted_wave_imports_nothing_twice() -> None:
     [
         ("esx:web", "There is no esx:web to import. Did you mean esx:web1?"),
         ("nas:partial.ovf", r"its disk \S+ is missing. Copy it to the same folder"),
-        ("nas:partial.ova", "sata1 could not be copied: tar: partial_1.vmdk: Not found in archive"),
+        ("nas:partial.ova", "sata1 could not be copied: .*extraction: tar: partial_1.vmdk: Not found in archive"),
         ("nas:notes.ovf", "it is not a valid OVF file. Export the VM again"),
         ("tank:vm-100-disk-0", "There is no tank:vm-100-disk-0 to import"),
         ("nowhere:web1", "The storage nowhere does not exist"),
@@ -477,3 +477,10 @@ def test_names_in_a_table_are_checked(tmp_path):
     case, name, node, twice = result["vms"]
     assert case["problem"].endswith("Did you mean esx:vm0?") and name["problem"].endswith("such as My-DB-1.")
     assert (node["node"], findings(node), findings(twice)) == ("pve2", ["import-memory-low"], ["import-name"])
+
+
+def test_a_wave_gives_up_after_equal_failures() -> None:
+    cluster = lab(**small(8), faults=[{"task": "qmconfig", "effect": {"fail": "no luck"}}])
+    found = results(cluster, *(f"esx:vm{number}" for number in range(8)))
+    assert {state for state, _why in found.values()} == {"failed"}
+    assert 3 <= sum("no luck" in str(why) for _state, why in found.values()) <= 4

@@ -134,6 +134,32 @@ def equal_failures_end_the_run_and_are_printed_once(command: str) -> None:
     assert case.screen.text.count(REASON) <= (2 if command in ("upgrade", "apply") else 1)
 
 
+def ha_is_not_asked_for_all_restarts_before_one_has_worked(command: str) -> None:
+    case = Case(command, *[CONTAINER | {"disk": "nas:1G"}] * 12)
+    for vmid in case.vmids:
+        case.lab.post("/cluster/ha/resources", {"sid": f"ct:{vmid}"})
+    case.lab.advance(120)
+    case.break_copies(phase="prepare")
+    assert case.run() == "task_failed"
+    assert len({task.id for task in case.copies()}) <= 8
+    assert places(case.lab) == case.before
+
+
+def a_target_that_keeps_failing_gets_no_more_guests(command: str) -> None:
+    case = Case(command, *[VM | {"disk": "nas:1G"}] * 12)
+
+    def break_copies_to_pve2() -> None:
+        case.lab.cluster.faults.clear()
+        for task in case.copies():
+            if task.running and any("to node 'pve2'" in line for line in task.lines):
+                fault = {"task": "qmigrate", "vmid": task.id, "phase": "memory", "effect": {"fail": REASON}}
+                case.lab.cluster.faults.add(fault)
+
+    assert not case.run(step=break_copies_to_pve2), case.message
+    assert 3 <= sum(task.exitstatus != "OK" for task in case.copies()) <= 4
+    assert set(places(case.lab).values()) == {"pve3"}
+
+
 def a_stopped_task_is_not_started_again(command: str) -> None:
     case = Case(command, VM)
     assert case.run(step=case.stop_copies) == "task_failed"
@@ -212,6 +238,8 @@ RULES = {
     a_guest_that_is_off_has_the_link_to_itself: OF_MANY,
     it_stays_up_while_others_use_the_link: ("migrate", "move_disk"),
     equal_failures_end_the_run_and_are_printed_once: OF_MANY,
+    ha_is_not_asked_for_all_restarts_before_one_has_worked: ("drain",),
+    a_target_that_keeps_failing_gets_no_more_guests: ("migrate", "drain"),
     a_stopped_task_is_not_started_again: ALL,
     a_stopped_task_ends_maintenance_mode: ("upgrade",),
     a_resumed_run_checks_each_waiting_node: ("upgrade",),

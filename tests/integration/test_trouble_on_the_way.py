@@ -59,7 +59,7 @@ def test_progress_is_shown_while_disks_travel() -> None:
         assert re.search(
             r"  102 disks  pve1 → pve2  disks \d+ %  [\d.]+ of 8 GiB  [\d.]+ MiB/s  .* left\n", outcome.text
         )
-        assert re.search(r"  102 disks  pve1 → pve2  done in \d+ min( \d+ s)?, paused for \d+ ms\n", outcome.text)
+        assert re.search(r"  102 disks  pve1 → pve2  done in \d+ min( \d+ s)?, paused for \d+ ms plus", outcome.text)
 
 
 def test_a_move_to_another_node_is_a_conflict() -> None:

@@ -142,10 +142,11 @@ _NO_CAUSE = re.compile(
 _PROGRESS = re.compile(
     r"[\d#]|volume '\S+' is|(?:guest|volumes) =>|\(\w+\) \S+ delete|all '\w+' jobs"
     r"|tunnel: (?:[<>-]|accept|request|done)"
-    r"|(?:\S+: )?(?:copying|starting|found|full|incremental|send from|total|TIME|using|create|allocated|transferred"
+    r"|(?:\S+\d: )?(?:copying|starting|found|full|incremental|send from|total|TIME|using|create|allocated|transferred"
     r"|Formatting|successfully|replicating|start|end|delete|shutdown|[Uu]se|task started|set|ssh tunnel|switching"
     r"|stopping|[Rr]emoving|Requesting|drive mirror|Cancelling|Complet\w+|Done|mirror-job|freeze|thaw|xbzrle|average"
-    r"|auto-increased|Creating|Filesystem UUID|Superblock"
+    r"|auto-increased|Creating|Filesystem UUID|Superblock|update VM|extracting|adding source|sent|Number of|Total"
+    r"|File list|(?:Literal|Matched) data"
     r"|migration (?:active|cachesize|downtime|speed|(?:status: )?completed))\b"
 )
 _STOPPED = re.compile("interrupted by signal|received interrupt")

@@ -33,6 +33,7 @@ AFTER = [
         "cannot receive new filesystem stream: out of space",
         "volume 'tank/vm-100-cloudinit' already exists",
         "dd: error writing '/dev/pve/vm-100-disk-0': No space left on device",
+        "kvm: total memory for NUMA nodes (0x40000000) should equal RAM size (0x80000000)",
         "Host key verification failed.",
         "pool I/O is currently suspended",
     ],

@@ -332,3 +332,13 @@ def test_no_job_is_created_that_would_delete_a_volume_of_an_earlier_guest():
             run_line(cluster, node, f"zfs create -V 1G {old} && zfs snapshot {old}@__replicate_100-0_1000__")
     result = lab.migrate(guests=100, target="new1")
     assert "vm-100-disk-7" in str(result) and ties(lab.target, 100)["replicas"] == []
+
+
+def test_no_further_guest_is_tried_after_equal_failures() -> None:
+    guests = {vmid: {"node": "pve1", "name": f"app{vmid}", **SMALL} for vmid in range(500, 506)}
+    lab = TwoClusters(shipped(guests=guests))
+    lab.cluster.faults.add({"task": "qmigrate", "effect": {"fail": "no luck"}})
+    result = lab.migrate(guests=list(guests), parallel=1)
+    assert result["failed"]
+    assert sum(task.type == "qmigrate" for task in lab.cluster.tasks.of_node("pve1")) == 3
+    assert {truth(row) for row in result["guests"]} == {("stayed", "source", "source")}
