@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from unittest import mock
 
+import pytest
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 
 from ansible_collections.pve.mobility.plugins.module_utils import surface
@@ -40,7 +41,6 @@ STAYS = {"vm": {"usb0": "host=0529:0001"}, "ct": {"type": "ct", "mp0": "/tank/sh
 HAS_TO_BE_OFF = {"vm": {"tpm": "nas"}, "ct": {"type": "ct"}}
 TASKS = {"qmshutdown", "vzshutdown", "qmstart", "vzstart", "qmigrate", "vzmigrate", "qmmove", "move_volume"}
 SHELL = ("^systemd-run --unit=pve-mobility-reboot", " shutdown 100", "^systemctl reboot")
-SHELL_WITH_HA = ("^systemctl stop pve-ha-lrm", "^ha-manager set")
 
 
 class Screen(Terminal):
@@ -68,8 +68,8 @@ def module(name, lab, again=False, **options):
     return result["msg"] if result.get("failed") else ""
 
 
-def upgrade(lab, again=False):
-    job = Job(lab, pinned="auto", nodes=["pve1"], restart_only=True, audit="never", take_over=again)
+def upgrade(lab, again=False, **variables):
+    job = Job(lab, pinned="auto", nodes=["pve1"], restart_only=True, audit="never", take_over=again, **variables)
     job.show = Screen().show
     job.run()
     if job.report is not None:
@@ -196,7 +196,7 @@ def faults_of(clean, with_record):
     if clean.ha:
         yield "lab", {"ha": "drop", "sid": f"{clean.kind}:{VMID}", "count": 1}
     if clean.way is WAYS["upgrade"]:
-        for command in (*SHELL, *(SHELL_WITH_HA if clean.ha else ())):
+        for command in SHELL:
             yield "lab", {"shell": command, "effect": {"fail": "it broke"}, "count": 1}
 
 
@@ -213,3 +213,21 @@ def sweep(way, kind, ha, with_record=False):
             write = clean.writes[trial.fault[1] - 1] if trial.fault[:1] == ("write",) else ""
             wrong.append(f"{trial.fault or trial.settings} {write}: {problem}")
     return wrong, len(trials)
+
+
+def interrupted_after_the_start(way, kind, ha):
+    """Return a lab whose guest has been down and runs again, and whose run was killed before it could note that."""
+    trial = Trial(WAYS[way], kind, ha)
+    lab, send = trial.lab, trial.lab.request
+
+    def dying(*request, **options):
+        if {("qmstart", str(VMID)), ("vzstart", str(VMID))} & set(trial.tasks):
+            raise Killed
+        return send(*request, **options)
+
+    with mock.patch.object(lab, "request", dying), connected(lab), pytest.raises(Killed):
+        for run in trial.way.runs:
+            run(lab)
+    lab.advance(60)
+    assert works(lab, VMID)
+    return lab

@@ -58,14 +58,15 @@ from .drain.hooks import owed_lines
 from .drain.record import open_moves, unrecorded_drains
 from .guest.changes import describe_changes
 from .guest.debts import review_all
-from .guest.down_note import still_down
-from .guest.left_down import killed_by_moves, paused_by_moves, paused_for_unknown_reasons, stopped_by_moves
+from .guest.down_note import not_working
+from .guest.left_down import killed_by_moves, paused_by_moves, paused_for_unknown_reasons
 from .guest.unsure_note import still_unsure
 from .imports.live_lock import LOCK_KIND
 from .locate import read_resources
 from .move.safeguards import filter_known_safeguards
 from .node.host import HostOf
-from .power.owed import guests_left_off
+from .power.debts import debt_in, debts_of_failed_migrations, left_off, stopped_by_owners
+from .power.owed import noted_guests
 from .rights import read_rights
 from .snapshot.collect import SnapshotParts, collect_snapshot
 from .snapshot.offsite import offsite_places_with_moves
@@ -277,12 +278,16 @@ def _left_down_findings(session: Session, records: Sequence[WorkRecord], resourc
     owed = {item.vmid for record in records if record.kind != REMINDER for item in record.stopped}
     guests = [guest for guest in resources.guests if guest.vmid not in owed]
     paused = paused_by_moves(session, resources, guests)
-    off = stopped_by_moves(session, resources, guests)
-    off += [guest for guest in guests_left_off(session, records, resources) if guest not in off]
+    store = Records(session)
+    noted = [(resources.guest(entry.vmid), debt_in(note, entry)) for note, entry in noted_guests(records)]
+    off = left_off(store, [*debts_of_failed_migrations(session, resources, guests), *noted])
     unsure = [guest for guest in paused_for_unknown_reasons(resources, guests) if guest not in paused]
     found = [*map(left_paused_finding, paused), *map(maybe_left_paused_finding, unsure), *map(left_off_finding, off)]
     named = owed | {item.guest for item in found}
-    down = [*still_down(session, records, resources), *killed_by_moves(session, resources, guests)]
+    down = killed_by_moves(session, resources, guests)
+    for note in NoteKind.GUESTS_DOWN.among(records):
+        for guest, entry in not_working(note, resources):
+            down += [guest] if guest.running else left_off(store, [(guest, debt_in(note, entry))])
     failed = {guest.vmid: guest for guest in down if guest.vmid not in named}.values()
     return [*found, *map(failed_after_move_finding, failed)]
 
@@ -295,6 +300,7 @@ def _work_row(records: Records, record: WorkRecord, guests: Mapping[int, Guest])
         return {"vmid": item.vmid, "name": guest.name, "home": item.node, "node": guest.node, "status": guest.status}
 
     running = records.is_running(record)
+    settled = stopped_by_owners(records, record, guests.values())
     if record.problem:
         state = "unreadable"
     elif running:
@@ -317,7 +323,7 @@ def _work_row(records: Records, record: WorkRecord, guests: Mapping[int, Guest])
         "step": record.problem or record.step or "starting",
         "cordoned": list(record.cordoned),
         "away": [describe(item) for item in away],
-        "stopped": [describe(item) for item in record.owed_starts],
+        "stopped": [describe(item) for item in record.owed_starts if item.vmid not in settled],
         "flags": serialize(record.flags),
         "safeguards": filter_known_safeguards(safeguards_of(record)),
         "command": _resume_command(record, running),

@@ -105,7 +105,7 @@ def test_a_disk_only_gets_an_id_that_lists_it(monkeypatch):
 )
 def test_a_guest_is_only_shut_down_if_that_is_needed_and_allowed(kind, renamed, running, stops, monkeypatch):
     monkeypatch.setattr(shutdown.read, "is_running", lambda *_given: running)
-    monkeypatch.setattr(shutdown, "was_stopped_by_earlier_run", lambda *_given, unmoved: not unmoved)
+    monkeypatch.setattr(shutdown, "is_start_owed", lambda *_given, unmoved: not unmoved)
     work = disk_work(kind, renamed)
     shutdown.plan_shutdown(None, work, Mock(), TaskList())
     assert (work.phase == "stop", work.restart) == (stops, stops)
@@ -117,7 +117,7 @@ def test_a_guest_is_only_shut_down_if_that_is_needed_and_allowed(kind, renamed, 
 @pytest.mark.parametrize("noted", [True, False])
 def test_a_vm_that_is_off_is_only_started_if_a_move_may_have_shut_it_down(noted, monkeypatch):
     monkeypatch.setattr(shutdown.read, "is_running", lambda *_given: False)
-    monkeypatch.setattr(shutdown, "was_stopped_by_earlier_run", lambda *_given, unmoved: True)
+    monkeypatch.setattr(shutdown, "is_start_owed", lambda *_given, unmoved: True)
     monkeypatch.setattr(shutdown, "Records", Mock())
     monkeypatch.setattr(shutdown, "has_note", lambda *_given: noted)
     work = disk_work(renamed=False)

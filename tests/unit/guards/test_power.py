@@ -17,10 +17,11 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
 )
 from ansible_collections.pve.mobility.plugins.module_utils.api.task_list import TaskList, parse_tasks
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain import stop
-from ansible_collections.pve.mobility.plugins.module_utils.execution.power import owed, reboot, shutdown
-from ansible_collections.pve.mobility.plugins.module_utils.execution.power.owed import Owed
+from ansible_collections.pve.mobility.plugins.module_utils.execution.power import reboot, shutdown
+from ansible_collections.pve.mobility.plugins.module_utils.execution.power.debts import debt_in
 from ansible_collections.pve.mobility.plugins.module_utils.execution.power.reading import Power
-from ansible_collections.pve.mobility.plugins.module_utils.model.records.record import RecordedGuest
+from ansible_collections.pve.mobility.plugins.module_utils.execution.power.verdict import Owed, judge
+from ansible_collections.pve.mobility.plugins.module_utils.model.records.record import RecordedGuest, WorkRecord
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.plan import Fate
 from tests.unit.checks.made import NOW, VM, stopped
 from tests.unit.guards import ask, refuses
@@ -218,8 +219,6 @@ LATE = task("qmshutdown", status="got timeout")
         (VM, [LATE], [], DAY, Owed.NOTHING),
     ],
 )
-def test_a_note_only_starts_a_guest_that_is_off_by_our_request(guest, here, at_home, age_s, verdict, monkeypatch):
-    monkeypatch.setattr(owed, "read_power", Mock(return_value=Power(guest, parse_tasks(here))))
-    monkeypatch.setattr(owed, "guest_history", Mock(return_value=parse_tasks(at_home)))
-    monkeypatch.setattr(owed, "Records", lambda _session: Mock(now=Mock(return_value=NOW + age_s)))
-    assert owed.judge_note(Mock(), VM, RecordedGuest(104, "pve1", since=NOW)) is verdict
+def test_a_note_only_starts_a_guest_that_is_off_by_our_request(guest, here, at_home, age_s, verdict):
+    debt = debt_in(WorkRecord("reminder", "restart-of-104"), RecordedGuest(104, "pve1", since=NOW))
+    assert judge(debt, Power(guest, parse_tasks(here + at_home)), NOW + age_s) is verdict

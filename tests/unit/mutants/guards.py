@@ -106,7 +106,7 @@ BY_CONCERN = {
         "checks/rebalancing.py": "check_rebalancing_at_start _is_refused _nodes_ha_may_choose",
         "checks/restarts.py": "check_pending_changes",
         "checks/start_again.py": "check_start_on_own_node _remedy_if_certain _check_volume _check_mapping_entries",
-        "execution/power/owed.py": "judge_note",
+        "execution/power/verdict.py": "judge",
         "execution/power/shutdown.py": "shut_down _request _stop_through_ha _why_failed _is_overdue was_killed",
     },
     "controller and gateway": {

@@ -33,6 +33,7 @@ from ..guest.changes import describe_changes, read_isos, undo_changes
 from ..guest.paused import resume_left_paused
 from ..locate import find_node, read_resources
 from ..node.cordon import FRESH_S
+from ..power.debts import stopped_by_owners
 from ..power.noted import find_left_off, start_noted
 from ..power.recorded import guest_row, read_status, start_in_order, start_left_off, start_stopped
 from .drain import DrainRun
@@ -69,10 +70,7 @@ def start_before_failback(session: Session, request: DrainRequest) -> bool:
     They stay in the record, so the return that follows checks and reports them.
     """
     with DrainRecord(session, request) as work:
-        owed = {debt.vmid for debt in work.record.stopped}
-        guests = [
-            guest for guest in read_resources(session).guests if guest.vmid in owed and guest.node == work.subject
-        ]
+        guests = [guest for guest in _owed_starts(work, read_resources(session)) if guest.node == work.subject]
         if not guests or not await_in_service(session, work.subject):
             return False
         start_in_order(session, guests, work.require_lease(), work.proofs)
@@ -245,7 +243,7 @@ def _start_stopped_guests(
         fresh=FRESH_S,
     )
     if check:
-        guests = [*filter(None, (seen.guest(debt.vmid) for debt in work.record.stopped)), *noted]
+        guests = [*_owed_starts(work, seen), *noted]
         rows = [guest_row(guest, "stopped") for guest in guests]
     else:
         rows = _start_recorded_guests(work, {*but, *failed}) if work.record.stopped else []
@@ -258,6 +256,11 @@ def _start_stopped_guests(
     for row in rows:
         report.say(f"  {label_of(row)}  {state}")
     return rows
+
+
+def _owed_starts(work: DrainRecord, seen: Resources) -> list[Guest]:
+    owed = {debt.vmid for debt in work.record.stopped} - stopped_by_owners(work.records, work.record, seen.guests)
+    return [guest for guest in seen.guests if guest.vmid in owed]
 
 
 def _start_recorded_guests(work: DrainRecord, but: Collection[int]) -> list[dict[str, Any]]:

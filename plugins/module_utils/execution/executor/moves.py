@@ -52,6 +52,7 @@ from ..move.restart import make_follower
 from ..move.start import restarting_with_vm, start_move
 from ..node.cordon import FRESH_S
 from ..power.booting import find_booting
+from ..power.debts import is_owed_after_migration
 from ..power.owed import OwedStarts
 from .casualties import Casualties
 from .gate import MoveGate, OverBudget, shorten_refusal
@@ -146,11 +147,22 @@ class StepMoves:
         for entry in self.state.entries.values():
             if entry.stage == "moving" and entry.handle is not None:
                 moving = MoveHandle.from_dict(entry.handle)
+                if guest := self._arrived_and_stopped_by_owner(entry):
+                    self._found_elsewhere(entry, guest, {"state": "moved", "node": guest.node, "target": guest.node})
+                    continue
                 if moving.asked_at > self.session.clock.monotonic():
                     # This machine was restarted, and its clock with it.
                     moving.asked_at = 0.0
                     moving.calm_since = moving.still_since = moving.master_seen = None
                 self.group.items[entry.move.id] = self._make_follower(moving)
+
+    def _arrived_and_stopped_by_owner(self, entry: DrainMove) -> Guest | None:
+        """Return the guest of an interrupted restart migration if following that would start it against their wish."""
+        guest = self.view.guest(entry.move.guest) if entry.move.mode is Mode.RESTART else None
+        if self.lease is None or guest is None or guest.node == entry.move.source or guest.status != "stopped":
+            return None
+        is_owed = is_owed_after_migration(self.lease, guest, self.view.seen())
+        return None if is_owed or read.is_running(self.session, guest) else guest
 
     def _make_follower(self, moving: MoveHandle) -> MoveFollower:
         read_at = self.session.clock.monotonic() - LOG_EVERY + FIRST_LOG

@@ -6,15 +6,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from ...api import read
-from ...api.errors import ApiError, MobilityError
-from ...api.session import Session
-from ...api.task_list import (
-    STARTS,
-    STOPS,
-    guest_history,
-)
-from ...common.ignoring import ignoring
+from ...api.errors import MobilityError
 from ...model.cluster.condition import Condition
 from ...model.cluster.resources import Guest, Resources
 from ...model.records.notes import NoteKind
@@ -22,8 +14,6 @@ from ...model.records.record import REMINDER, RecordedGuest, WorkRecord, merge_r
 from ...model.verdicts.final_state import PAUSED_ON_REQUEST, GuestEnd
 from ...work.record import Records
 from ..locate import read_resources
-
-_BY_HAND = (*STARTS, *STOPS, "qmresume")
 
 
 def note_failed_guests(records: Records, ends: Iterable[GuestEnd]) -> list[str]:
@@ -34,27 +24,17 @@ def note_failed_guests(records: Records, ends: Iterable[GuestEnd]) -> list[str]:
     session = records.session
     try:
         with records.acquire(REMINDER, NoteKind.GUESTS_DOWN.subject(), take_over=True, discard=True) as lease:
-            earlier = still_down(session, [lease.previous] if lease.previous else [], read_resources(session))
-            kept = [RecordedGuest(guest.vmid, guest.node) for guest in earlier]
+            earlier = not_working(lease.previous, read_resources(session)) if lease.previous else ()
+            kept = [entry for _guest, entry in earlier]
             lease.save(step="guests have failed after their migration", stopped=merge_recorded_guests(failed, kept))
     except MobilityError as error:
         return [f"status will not name the guests that have failed, because that could not be noted: {error.message}"]
     return []
 
 
-def still_down(session: Session, records: Iterable[WorkRecord], seen: Resources) -> Iterator[Guest]:
-    """Yield the noted guests that do not run, unless somebody has started or stopped them since."""
-    for note in NoteKind.GUESTS_DOWN.among(records):
-        for guest in filter(None, (seen.guest(item.vmid) for item in note.stopped)):
-            works = guest.condition is Condition.RUNNING or guest.status in PAUSED_ON_REQUEST
-            if not works and (guest.running or not _was_started(session, guest, note.updated)):
-                yield guest
-
-
-def _was_started(session: Session, guest: Guest, since: int) -> bool:
-    """Return whether a guest runs, or was started, stopped or resumed since a Unix time."""
-    if guest.condition is not Condition.UNKNOWN:
-        with ignoring(ApiError):
-            by_hand = guest_history(session, guest.vmid, guest.node).of_type(*_BY_HAND).after(since).succeeded()
-            return bool(by_hand) or read.is_running(session, guest)
-    return False
+def not_working(note: WorkRecord, seen: Resources) -> Iterator[tuple[Guest, RecordedGuest]]:
+    """Yield the guests of such a note that neither run nor are paused on request, each with its entry."""
+    for entry in note.stopped:
+        guest = seen.guest(entry.vmid)
+        if guest and guest.condition is not Condition.RUNNING and guest.status not in PAUSED_ON_REQUEST:
+            yield guest, entry

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Guests that a failed move has left paused or off. Their tasks show that, to any run.
+"""VMs that a failed move has left paused or dead. Their tasks show that, to any run.
 
 That is enough to name a guest. It is only resumed or started by a note from before its move.
 """
@@ -25,12 +25,26 @@ from ...model.cluster.condition import guest_status
 from ...model.cluster.resources import Guest, Resources
 
 _FAILED_MOST = 200
-_ON_PURPOSE = ("qmpause", "qmsuspend", "qmresume", "vzstart", "vzshutdown", "vzstop", "vzcreate", "vzrestore")
+_ON_PURPOSE = ("qmpause", "qmsuspend", "qmresume")
 
 
 def paused_by_moves(session: Session, seen: Resources, guests: Iterable[Guest]) -> list[Guest]:
-    """Return those of the VMs that are paused since their move. Sends no request unless one is paused."""
-    return _left_down_by_move(session, seen, [guest for guest in guests if guest.status == "paused"])
+    """Return those of the VMs that are paused since their move. Sends no request unless one is paused.
+
+    What cannot be read counts as no such move.
+    """
+    paused = [guest for guest in guests if guest.status == "paused"]
+    failed = failed_moves(session, seen, paused)
+    found = []
+    for guest in paused:
+        moves = failed.of_guest(guest.vmid).newest_first()
+        if not moves:
+            continue
+        with ignoring(ApiError):
+            since = _last_user_action_time(session, seen, guest)
+            if any(_is_to_blame(session, guest, move.parsed_upid) for move in moves.since(since)):
+                found.append(guest)
+    return found
 
 
 def paused_for_unknown_reasons(seen: Resources, guests: Iterable[Guest]) -> list[Guest]:
@@ -41,17 +55,11 @@ def paused_for_unknown_reasons(seen: Resources, guests: Iterable[Guest]) -> list
     return [guest for guest in guests if guest.status == "paused" and guest.node in online]
 
 
-def stopped_by_moves(session: Session, seen: Resources, guests: Iterable[Guest]) -> list[Guest]:
-    """Return those of the containers that are off since their move. HA starts its own."""
-    containers = (guest for guest in guests if guest.type == "lxc" and not guest.managed)
-    return _left_down_by_move(session, seen, [guest for guest in containers if guest.status == "stopped"])
-
-
 def killed_by_moves(session: Session, seen: Resources, guests: Iterable[Guest]) -> list[Guest]:
     """Return the VMs that have died at the switch of a live move, and that nobody has started since."""
     stopped_vms = [guest for guest in guests if guest.type == "qemu" and guest.status == "stopped"]
     off = {guest.vmid: guest for guest in stopped_vms if not guest.managed and not guest.template}
-    oldest_first = sorted(_failed_moves(session, seen, list(off.values())), key=lambda move: move.start)
+    oldest_first = sorted(failed_moves(session, seen, list(off.values())), key=lambda move: move.start)
     last_failed = {move.vmid: move for move in oldest_first}
     found = []
     for guest in off.values():
@@ -66,7 +74,7 @@ def killed_by_moves(session: Session, seen: Resources, guests: Iterable[Guest]) 
     return found
 
 
-def _failed_moves(session: Session, seen: Resources, guests: Sequence[Guest]) -> TaskList:
+def failed_moves(session: Session, seen: Resources, guests: Sequence[Guest]) -> TaskList:
     """Return the failed tasks that have moved guests of this type. No request without guests."""
     if not guests:
         return TaskList()
@@ -81,41 +89,19 @@ def _failed_moves(session: Session, seen: Resources, guests: Sequence[Guest]) ->
     return TaskList(failed)
 
 
-def _left_down_by_move(session: Session, seen: Resources, guests: Sequence[Guest]) -> list[Guest]:
-    """Return the guests that a failed move has left paused or off.
-
-    What cannot be read counts as no such move.
-
-    :param guests: guests of one type.
-    """
-    failed = _failed_moves(session, seen, guests)
-    found = []
-    for guest in guests:
-        moves = failed.of_guest(guest.vmid).newest_first()
-        if not moves:
-            continue
-        with ignoring(ApiError):
-            since = _last_user_action_time(session, seen, guest)
-            if any(_is_to_blame(session, guest, move.parsed_upid) for move in moves.since(since)):
-                found.append(guest)
-    return found
-
-
 def _last_user_action_time(session: Session, seen: Resources, guest: Guest) -> int:
-    """Return when a user has last paused, resumed, started or stopped the guest, on whichever node; 0 if never."""
+    """Return when a user has last paused or resumed the VM, on whichever node; 0 if never."""
     history = list(guest_history(session, guest.vmid, guest.node))
-    # The start of a container on another node is part of a move, so only VMs are looked for there.
-    if guest.type == "qemu":
-        for node in seen.nodes:
-            if node.online and node.name != guest.node:
-                with ignoring(ApiError):
-                    history += guest_history(session, guest.vmid, node.name)
+    for node in seen.nodes:
+        if node.online and node.name != guest.node:
+            with ignoring(ApiError):
+                history += guest_history(session, guest.vmid, node.name)
     actions = TaskList(history).of_type(*_ON_PURPOSE).succeeded()
     return max((task.start for task in actions), default=0)
 
 
 def _is_to_blame(session: Session, guest: Guest, move: Upid) -> bool:
-    """Return whether the log of a failed move shows that it has left the guest paused or off.
+    """Return whether the log of a failed move shows that it has left the VM paused.
 
     A paused VM stays paused when HA moves it on, even back to where the move began.
     """
@@ -123,8 +109,6 @@ def _is_to_blame(session: Session, guest: Guest, move: Upid) -> bool:
         return False
     log = tasks.TaskLog(move)
     lines = log.read_on(session)
-    if guest.type == "lxc":
-        return any("shutdown CT" in line for line in lines)
     if log.exitstatus is None:
         # A worker that was killed has written no last line, and has not resumed the VM that it had handed over.
         return guest.node != move.node or any("migration status: completed" in line for line in lines)

@@ -8,7 +8,7 @@ from collections.abc import Callable, Collection
 from dataclasses import dataclass, field
 from typing import Any
 
-from ...api.errors import ApiError, MobilityError, PermissionDenied, TaskFailed
+from ...api.errors import MobilityError, PermissionDenied, TaskFailed
 from ...api.session import Session
 from ...api.task_list import DISK_MOVES, MIGRATIONS, guest_history
 from ...common.ignoring import ignoring
@@ -18,13 +18,14 @@ from ...work.owner import NotOwner
 from ...work.record import Lease, Records
 from ...work.steps import ClusterSteps
 from ..guest.debts import make_debt
-from ..guest.left_down import stopped_by_moves
 from ..guest.paused import noted_as_running
 from ..locate import read_resources
-from .owed import Owed, OwedStarts, judge_note, noted_guests, remove_notes
+from .debts import debt_in, debts_of_failed_migrations, left_off, read_verdict
+from .owed import OwedStarts, noted_guests, remove_notes
 from .reading import Power
 from .recorded import require_started, start_all, wait_until_listed_as_running
 from .start import SHUTDOWN_S, await_power
+from .verdict import Owed
 
 Result = dict[str, Any]
 
@@ -55,21 +56,20 @@ def find_left_off(
     One request if there is no note.
     """
     session = records.session
-    debts = [debt for _note, debt in noted_guests(records.all(fresh))]
+    debts = list(noted_guests(records.all(fresh)))
     if not debts:
         return []
     seen = read_resources(session)
     found, void = {}, set()
-    for debt in debts:
-        guest = seen.guest(debt.vmid)
+    for note, entry in debts:
+        guest = seen.guest(entry.vmid)
         if guest is None or not is_concerned(guest):
             continue
-        with ignoring(ApiError):
-            owed = judge_note(session, guest, debt)
-            if owed is Owed.START:
-                found[guest.vmid] = guest
-            elif owed is Owed.NOTHING:
-                void.add(guest.vmid)
+        owed = read_verdict(records, guest, debt_in(note, entry))
+        if owed is Owed.START:
+            found[guest.vmid] = guest
+        elif owed is Owed.NOTHING:
+            void.add(guest.vmid)
     if not check:
         remove_notes(records, void - found.keys())
     return list(found.values())
@@ -163,5 +163,5 @@ def _start_those(session: Session, vmids: Collection[int]) -> NotedStarts:
     guests = find_left_off(records, lambda guest: guest.vmid in vmids)
     if ran := noted_as_running(records).intersection(vmids) - {guest.vmid for guest in guests}:
         seen = read_resources(session)
-        guests += stopped_by_moves(session, seen, (guest for guest in seen.guests if guest.vmid in ran))
+        guests += left_off(records, debts_of_failed_migrations(session, seen, filter(None, map(seen.guest, ran))))
     return start_noted(records, guests)

@@ -2,42 +2,21 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Where the duty to start a guest is kept: in the record of the work, or else in a note of its own.
 
-It is written before the request to shut down. The tasks of the guest say when a note no longer counts.
+It is written before the request to shut down. :mod:`verdict` says when it no longer counts.
 """
 
 from __future__ import annotations
 
-import enum
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 
-from ...api.errors import ApiError, MobilityError
-from ...api.session import Session
-from ...api.task_list import RESTORES, STARTS, STOPS, TaskList, guest_history
+from ...api.errors import MobilityError
 from ...common.ignoring import ignoring
-from ...model.cluster.resources import Guest, Resources
+from ...model.cluster.resources import Guest
 from ...model.records.notes import NoteKind, note_kind
 from ...model.records.record import REMINDER, RecordedGuest, WorkRecord, merge_recorded_guests
 from ...work.owner import NotOwner
 from ...work.record import Lease, Records
-from .reading import HA_STOP, read_power
-
-NOTE_S = 86400
-"""Seconds after a note in which a shutdown is ours, or finishes ours. A later one is somebody's own wish."""
-_REQUEST_S = 900
-"""The most seconds from a note to its request."""
-_SKEW_S = 60
-"""Seconds by which clocks may differ: the note has the time of the API host, and a task that of its node."""
-
-
-class Owed(enum.Enum):
-    """What a note means now."""
-
-    START = "start"
-    """The guest is off, or is going down."""
-    MAYBE = "maybe"
-    """The guest runs, but may still go off."""
-    NOTHING = "nothing"
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,35 +104,3 @@ def remove_notes(records: Records, vmids: Iterable[int]) -> None:
         for record in records.all() if subjects else ():
             if record.kind == REMINDER and record.subject in subjects:
                 _acquire(records, record.subject).close()
-
-
-def guests_left_off(session: Session, records: Iterable[WorkRecord], seen: Resources) -> Iterator[Guest]:
-    """Yield the noted guests that are off or going down, and that nobody has started since."""
-    for _note, debt in noted_guests(records):
-        guest = seen.guest(debt.vmid)
-        with ignoring(ApiError):
-            if guest is not None and judge_note(session, guest, debt) is Owed.START:
-                yield guest
-
-
-def judge_note(session: Session, guest: Guest, debt: RecordedGuest) -> Owed:
-    """Return what a note means, by the tasks of its guest since then.
-
-    :raises ApiError: the guest cannot be read.
-    """
-    power = read_power(session, guest)
-    history = power.history
-    has_moved = power.guest.node != debt.node
-    if has_moved:
-        # The node with the task of the shutdown may be off.
-        with ignoring(ApiError):
-            history = TaskList(history + guest_history(session, guest.vmid, debt.node))
-    if history.of_type(*STARTS, *RESTORES, "qmcreate", "vzcreate").after(debt.since).succeeded():
-        return Owed.NOTHING
-    shutdowns = history.of_type(*STOPS, HA_STOP, "vzmigrate").since(debt.since - _SKEW_S)
-    if power.guest.running and not power.is_going_down:
-        is_young = Records(session).now() - debt.since < (NOTE_S if power.unfinished_shutdown_at else _REQUEST_S)
-        return Owed.MAYBE if is_young else Owed.NOTHING
-    was_requested = has_moved or any(task.start <= debt.since + _REQUEST_S for task in shutdowns)
-    is_wanted_off = bool(shutdowns.of_type(*STOPS).since(debt.since + NOTE_S))
-    return Owed.START if was_requested and not is_wanted_off else Owed.NOTHING

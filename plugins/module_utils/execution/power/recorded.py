@@ -5,7 +5,6 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import replace
 from typing import Any, NamedTuple
 
 from ...api import read
@@ -22,14 +21,14 @@ from ...work.record import Lease
 from ...work.report import Report
 from ...work.steps import ClusterSteps, Steps
 from ..guest.find import locate_with_status
-from ..guest.halted import halted_by
 from ..guest.proofs import NO_PROOFS, Proofs
 from ..locate import LIST_LAG_S, read_resources
 from ..rights import read_rights, require_privileges
 from .booted import await_boot, read_uptime
 from .comeback import bring_back, commands_to_start
+from .debts import is_owed_after_migration, stopped_by_owners
 from .owed import OwedStarts
-from .reading import POLL, read_power
+from .reading import POLL
 
 
 class Started(NamedTuple):
@@ -72,12 +71,13 @@ def start_stopped(
     if not due:
         return []
     guests = [guest for guest in session.retry(lambda: read_resources(session)).guests if guest.vmid in due]
-    failed, boots = start_in_order(session, guests, lease, proofs)
+    unwanted = stopped_by_owners(lease.records, lease.record, guests)
+    failed, boots = start_in_order(session, [guest for guest in guests if guest.vmid not in unwanted], lease, proofs)
     if len(guests) < len(due):
         # The others were deleted, unless this user may not see them.
         require_privileges(read_rights(session), ["drain"], "to find the guests that were shut down")
     lease.save(stopped=tuple(item for item in lease.record.stopped if item.vmid not in due or item.vmid in failed))
-    running = due - failed.keys()
+    running = due - failed.keys() - unwanted
     wait_until_listed_as_running(session, running)
     if any(guest.managed for guest in guests):
         guests = [guest for guest in session.retry(lambda: read_resources(session)).guests if guest.vmid in due]
@@ -145,29 +145,14 @@ def start_left_off(session: Session, lease: Lease, report: Report) -> None:
     if not vmids:
         return
     restarting_vms = {changes.vmid for changes in lease.record.changes if changes.restarted}
-    moved = (guest for guest in read_resources(session).guests if guest.vmid in vmids and not guest.lock)
-    guests = [guest for guest in moved if _was_asked_to_shut_down(session, guest, guest.vmid in restarting_vms)]
+    seen = read_resources(session)
+    moved = (guest for guest in seen.guests if guest.vmid in vmids and not guest.lock)
+    restarting = (guest for guest in moved if guest.type == "lxc" or guest.vmid in restarting_vms)
+    guests = [guest for guest in restarting if is_owed_after_migration(lease, guest, seen)]
     require_started(session, guests, start_all(OwedStarts(lease.records, lease), guests).failed)
     wait_until_listed_as_running(session, {guest.vmid for guest in guests} | (restarting_vms & vmids))
     for guest in guests:
         report.say(f"  {guest.label}  is running again; an interrupted migration had left it off")
-
-
-def _was_asked_to_shut_down(session: Session, guest: Guest, restarts: bool) -> bool:
-    """Return whether the move of a guest has left it off, or may still do so.
-
-    :param restarts: whether it is a VM that moves with a restart.
-    """
-    if guest.type == "qemu" and not restarts:
-        return False
-    if guest.type == "lxc" and not guest.managed:
-        now = replace(guest, status=read_status(session, guest_row(guest, "")))
-        # A user who has shut the container down meanwhile wants it to stay off.
-        return now.status == "stopped" and not halted_by(session, now, [guest.node])
-    # The shutdown is a request like a user's.
-    power = read_power(session, guest)
-    is_late = power.guest.running and bool(power.unfinished_shutdown_at)
-    return power.is_off or power.is_going_down or is_late or power.guest.hastate == "relocate"
 
 
 def start_all(owed: OwedStarts, guests: Sequence[Guest], proofs: Proofs = NO_PROOFS) -> Started:

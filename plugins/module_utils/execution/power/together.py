@@ -70,6 +70,10 @@ def record_starts(session: Session, lease: Lease, shutdowns: Sequence[Shutdown])
         agent = item.config is not None and item.config.agent and agent_answers(session, item.guest)
         debt = make_debt(item.guest.vmid, item.guest.node, item.config)
         debts.append(replace(debt, servers=item.servers, agent=bool(agent)))
+    # A guest that runs again has settled its earlier debt, so the new one needs its own time.
+    running = {item.guest.vmid for item in shutdowns if item.guest.running}
+    if any(debt.vmid in running for debt in lease.record.stopped):
+        lease.save(stopped=tuple(debt for debt in lease.record.stopped if debt.vmid not in running))
     lease.save(stopped=merge_recorded_guests(lease.record.stopped, debts))
 
 

@@ -28,16 +28,18 @@ from ...model.ha.manager import MAY_START
 from ...work.record import Records
 from ..move.in_progress import parse_copied_volume
 from ..move.start import is_own_task
-from ..power.owed import Owed, judge_note, noted_guests
+from ..power.debts import debt_in, left_off
+from ..power.owed import noted_guests
 from ..power.reading import HA_STOP
+from ..power.verdict import OwedStart
 from .work import DiskWork
 
 SHUTDOWNS = ("vzshutdown", "qmshutdown", HA_STOP)
 """The types of the tasks of a shutdown. This collection never stops a guest the hard way."""
 LATELY = 900
 """The most seconds between a shutdown and a disk move for which the two count as belonging together."""
-ASIDE = (BACKUP, "vncproxy")
-"""The types of tasks that leave a guest on or off as it was: backups and consoles."""
+EXPECTED = (*SHUTDOWNS, *DISK_MOVES, *STARTS, BACKUP, "vncproxy")
+"""The types of tasks after such a shutdown. Any other shows that somebody works on the guest."""
 
 
 def find_running_disk_move(session: Session, guest: Guest) -> tuple[TaskList, Upid | None]:
@@ -117,49 +119,40 @@ def find_guests_left_stopped(session: Session, guests: Collection[Guest]) -> lis
     found = []
     for guest in guests:
         history = TaskList(tasks_of.get((guest.node, guest.vmid), ()))
-        if was_stopped_by_earlier_run(session, guest, history, unmoved=False):
+        if is_start_owed(session, guest, history, unmoved=False):
             found.append(guest)
     return found
 
 
-def was_stopped_by_earlier_run(session: Session, guest: Guest, history: TaskList, *, unmoved: bool) -> bool:
-    """Return whether an interrupted run has stopped the guest.
+def is_start_owed(session: Session, guest: Guest, history: TaskList, *, unmoved: bool) -> bool:
+    """Return whether an interrupted run has left the guest off.
 
-    Its note says so. Where that may be in a file of another controller, this user must have shut the guest down, and
-    have moved a disk.
+    Its note says so. Where that may be in a file of another controller, its tasks stand in for it.
 
     :param history: the tasks of the guest on its node, newest first.
     :param unmoved: whether volumes have yet to move; a recent stop without a move after it then counts too.
     """
     records = Records(session)
-    if debts := [debt for _note, debt in noted_guests(records.all(fresh=2.0)) if debt.vmid == guest.vmid]:
-        return any(judge_note(session, guest, debt) is Owed.START for debt in debts)
-    return _tasks_show_stop(session, guest, history, unmoved=unmoved) and bool(records.remedy_to_record_in_cluster())
+    debts = [debt_in(note, entry) for note, entry in noted_guests(records.all(fresh=2.0)) if entry.vmid == guest.vmid]
+    shutdown = None if debts else _own_shutdown_for_disks(session, guest, history, unmoved=unmoved)
+    if shutdown is not None and records.remedy_to_record_in_cluster():
+        debts = [OwedStart(shutdown.node, shutdown.start, range(shutdown.start, shutdown.end + 1))]
+    return bool(left_off(records, ((guest, debt) for debt in debts)))
 
 
-def _tasks_show_stop(session: Session, guest: Guest, history: TaskList, *, unmoved: bool) -> bool:
+def _own_shutdown_for_disks(session: Session, guest: Guest, history: TaskList, *, unmoved: bool) -> ListedTask | None:
+    """Return this user's last shutdown of the guest, if a disk move of this user has followed, or may yet."""
     if guest.managed:
         history = _add_tasks_of_other_nodes(session, guest, history)
-    moved_at: int | None = None
-    for task in history:
-        upid = task.parsed_upid
-        if upid.type in DISK_MOVES and is_own_task(session, upid):
-            moved_at = upid.start
-        if upid.type in DISK_MOVES or upid.type in ASIDE:
-            continue
-        if upid.type in STARTS and task.bad:
-            # A failed start changes nothing.
-            continue
-        if upid.type in ("vzshutdown", "qmshutdown") and upid.user == "root@pam" and not is_own_task(session, upid):
-            # The HA manager carries out what the task before it has asked for.
-            continue
-        if upid.type not in SHUTDOWNS or task.running or not is_own_task(session, upid):
-            return False
-        if moved_at is not None:
-            return moved_at - task.end <= LATELY
-        now = cluster_time(session, guest.node) if unmoved else None
-        return now is not None and now - task.end <= LATELY
-    return False
+    own = TaskList(task for task in history if is_own_task(session, task.parsed_upid))
+    shutdown = own.of_type(*SHUTDOWNS).first()
+    if shutdown is None or any(task.type not in EXPECTED for task in history.after(shutdown.start)):
+        return None
+    moves = own.of_type(*DISK_MOVES).since(shutdown.start)
+    if moves:
+        return shutdown if moves[-1].start - shutdown.end <= LATELY else None
+    now = cluster_time(session, guest.node) if unmoved else None
+    return shutdown if now is not None and now - shutdown.end <= LATELY else None
 
 
 def _add_tasks_of_other_nodes(session: Session, guest: Guest, history: TaskList) -> TaskList:

@@ -19,7 +19,7 @@ from ...model.storage.storages import storage_aliases
 from ...planning.placement.options import Options
 from ...work.record import Records
 from ..power.owed import has_note
-from .in_progress import find_running_disk_move, find_running_shutdown, was_stopped_by_earlier_run
+from .in_progress import find_running_disk_move, find_running_shutdown, is_start_owed
 from .request import DiskRequest
 from .work import DiskWork
 
@@ -45,7 +45,7 @@ def plan_shutdown(session: Session, work: DiskWork, config: GuestConfig, history
         for step in work.steps:
             step.offline = False
         may_be_ours = request.allow_stop and (needs_stop or may_have_stopped_vm(Records(session), guest, config))
-        work.restart = may_be_ours and was_stopped_by_earlier_run(session, guest, history, unmoved=True)
+        work.restart = may_be_ours and is_start_owed(session, guest, history, unmoved=True)
         return
     if not needs_stop:
         return
@@ -77,7 +77,7 @@ def plan_pending_restart(session: Session, guest: Guest, config: GuestConfig, re
     history, upid = find_running_disk_move(session, guest)
     if upid is None and config.lock is not None:
         return None
-    if not was_stopped_by_earlier_run(session, guest, history, unmoved=renamed):
+    if not is_start_owed(session, guest, history, unmoved=renamed):
         return None
     return DiskWork(guest, request, [], digest=config.digest, phase="look", restart=True)
 

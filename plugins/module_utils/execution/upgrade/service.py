@@ -144,11 +144,11 @@ def start_guests(run: UpgradeRun, names: Sequence[str], but: Collection[int] = (
     guests = list(filter(None, map(run.task.resources().guest, due))) if due else []
     for guest in guests:
         name = due[guest.vmid].node
-        if guest.vmid not in failed:
+        if guest.vmid in boots:
             started_at = run.task.records.now() - read_uptime(run.session, guest)
             outage_s = max(0, started_at - due[guest.vmid].since)
             _note_start(run, name, guest, outage_s, boots.get(guest.vmid))
-        elif accepted:
+        elif accepted and guest.vmid in failed:
             text = f"{guest.label} did not start again and stays off (accept_checks={GUESTS_CHECK})."
             run.note(name, stopped=[guest_row(guest, "stopped")], notes=[text])
             run.say(name, text, "yellow")
