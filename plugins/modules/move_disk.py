@@ -84,6 +84,7 @@ options:
     description:
       - Whether to wait until all disks have moved. If not, only the first move is started. Run the task again to
         resume, or pass RV(task) to M(pve.mobility.follow).
+      - If O(allow_stop) shuts the guest down, the task always waits until the guest runs again.
     type: bool
     default: true
   timeout:

@@ -133,7 +133,7 @@ def test_the_node_reboots_and_its_servers_come_back_without_the_controller(clust
         stage.create_server(managed, "managed", ONLY_HERE, shutdown_s=SLOW_S),
     )
     stage.add_to_ha(managed)
-    boot = judge.boot_id(node)
+    boot, before = judge.boot_id(node), judge.guests()
     grant_for_pinned_auto(user, "rolling_upgrade")
     command = f"rolling_upgrade -e auto=true -e nodes={node} -e restart_only=true -e pinned=auto"
 
@@ -147,9 +147,10 @@ def test_the_node_reboots_and_its_servers_come_back_without_the_controller(clust
     cluster.wait("the start of the servers", lambda: is_running(stage, plain) and is_running(stage, managed))
     assert is_back_from_a_clean_shutdown(stage, plain) and is_back_from_a_clean_shutdown(stage, managed)
 
-    boot, before = judge.boot_id(node), judge.guests()
+    boot = judge.boot_id(node)
     user.run(command)
     assert (judge.boot_id(node), judge.guests()) == (boot, before)
+    assert cluster.get(f"/cluster/ha/resources/vm:{managed}")["state"] == "started"
 
 
 @pytest.mark.covers("evacuate_node")

@@ -87,11 +87,11 @@ class Way:
 
 
 DRAIN = partial(module, "drain", node="pve1")
+MOVE_DISK = partial(module, "move_disk", guest=VMID, disk=["all"], storage="san", allow_stop=True)
 WAYS = {
     "migrate": Way(RESTARTS, (partial(module, "migrate", guest=[VMID], target=["pve2"], mode="restart"),)),
-    "move_disk": Way(
-        HAS_TO_BE_OFF, (partial(module, "move_disk", guest=VMID, disk=["all"], storage="san", allow_stop=True),)
-    ),
+    "move_disk": Way(HAS_TO_BE_OFF, (MOVE_DISK,)),
+    "move_disk-no-wait": Way(HAS_TO_BE_OFF, (partial(MOVE_DISK, wait=False),)),
     "drain-restart": Way(RESTARTS, (partial(DRAIN, pinned="auto"),), neighbour=True),
     "drain-stop": Way(STAYS, (partial(DRAIN, pinned="stop"), partial(DRAIN, state="returned")), neighbour=True),
     "upgrade": Way(STAYS, (upgrade,), neighbour=True),

@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 from typing import Any
+from unittest import mock
 
 import pytest
 
@@ -111,7 +112,16 @@ def test_another_disk_of_the_guest_is_waited_for(lab: Lab) -> None:
 
 def test_a_shutdown_that_an_interrupted_run_has_started_is_waited_for() -> None:
     lab = start(guests={200: {**SCENARIO["guests"][200], "shutdown": "40s"}})
-    move(lab, 200, storage="tank", allow_stop=True, wait=False)
+    send = lab.request
+
+    def dying(method, path, *more, **options):
+        answer = send(method, path, *more, **options)
+        if path.endswith("/shutdown"):
+            raise Killed
+        return answer
+
+    with mock.patch.object(lab, "request", dying), pytest.raises(Killed):
+        move(lab, 200, storage="tank", allow_stop=True)
     lab.advance(5.0)
     result = move(lab, 200, storage="tank", allow_stop=True)
     assert ([row["disk"] for row in result["moves"]], result["restarted"]) == (["mp0", "rootfs"], True)

@@ -4,7 +4,34 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from dataclasses import dataclass, fields
 from typing import Any
+
+
+@dataclass(frozen=True, slots=True)
+class Setback:
+    """What a failed move has done to its guest. The names are those in ``failure`` of a module's result.
+
+    :ivar retry: whether another attempt or target may help.
+    :ivar proof: the health check that the guest has failed.
+    :ivar halted: the VMs that wait because the move has filled their pool.
+    """
+
+    node: str | None = None
+    status: str | None = None
+    lock: str | None = None
+    task: str | None = None
+    retry: bool = True
+    converged: bool = True
+    cancelled: bool = False
+    died: bool = False
+    killed: bool = False
+    no_start: bool = False
+    left_off: bool = False
+    proof: str = ""
+    halted: Sequence[object] = ()
+    leftovers: Sequence[Any] = ()
 
 
 class MobilityError(Exception):
@@ -21,6 +48,11 @@ class MobilityError(Exception):
         super().__init__(message)
         self.message = message
         self.details = details
+
+    @property
+    def setback(self) -> Setback:
+        """The details on which decisions rest."""
+        return Setback(**{item.name: self.details[item.name] for item in fields(Setback) if item.name in self.details})
 
     def failure(self) -> dict[str, Any]:
         """Return the value ``failure`` of a module's result."""

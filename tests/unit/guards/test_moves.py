@@ -160,7 +160,7 @@ def test_a_late_move_of_a_disk_is_only_cancelled_on_request_by_its_own_run(chang
         phase="move", over=False, steps=[], **{"request.on_timeout": "cancel", "request.timeout": 10}
     )
     mover.work.step.adopted = False
-    mover.work.cut_short.return_value = False
+    mover.work.off = False
     mover.configure_mock(**change)
     mover.progress.lagging_disks = []
     assert refuses(TimedOut, move_disk._handle_timeout, mover, saying=said) == bool(said)

@@ -343,8 +343,12 @@ def after(kind: str, status: str = "OK", user: str = "other@pam") -> dict[str, A
 
 def without_notes(monkeypatch, *, may_be_elsewhere):
     """An account that cannot record in the cluster may have left its note on another controller."""
-    records = SimpleNamespace(all=lambda fresh: [], remedy_to_record_in_cluster=lambda: "grant" * may_be_elsewhere)
-    monkeypatch.setattr(in_progress, "Records", lambda _session: records)
+    methods = {
+        "all": lambda fresh: [],
+        "now": lambda: STOPPED_AT,
+        "remedy_to_record_in_cluster": lambda: "grant" * may_be_elsewhere,
+    }
+    monkeypatch.setattr(in_progress, "Records", lambda session: SimpleNamespace(session=session, **methods))
 
 
 def stopped(user: str = "root@pam", moved_after: int | None = None) -> list[dict[str, Any]]:

@@ -6,19 +6,17 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from ...api.errors import Locked
 from ...model.cluster.resources import Guest
 from ...model.records.recovery import taken_from_ha
 from ...planning.placement.budgets import budgets_of
 from ...planning.placement.plan import Fate
-from ...work.engine import WaitNotice
 from ...work.record import Lease
 from ...work.steps import ClusterSteps, Steps
-from ..executor.moves import TASK_PATIENCE
 from ..executor.state import RunState
 from ..executor.view import ClusterView
-from ..move.in_progress import locked_error
-from ..power.booting import find_booting
-from ..power.reading import POLL, read_power
+from ..power.booting import await_ready
+from ..power.reading import read_power
 from ..power.recorded import guest_row
 from ..power.together import Shutdown, plan_shutdowns, shut_down_in_order
 
@@ -43,14 +41,12 @@ class Shutdowns:
 
     def admit(self) -> Steps:
         """Return the groups of guests in their order, once they can shut down; none if they must keep running."""
-        clock = self.view.session.clock
-        notice = WaitNotice(clock, clock.monotonic())
-        while busy := (yield from self.cluster.ask(self._not_ready)):
-            if notice.waited > TASK_PATIENCE:
-                self.state.not_stopped |= busy
-                return []
-            notice.waiting_for(f"a guest: {busy[min(busy)]}")
-            yield POLL
+        guests = yield from self.cluster.ask(self._guests_to_stop)
+        try:
+            yield from await_ready(self.cluster, guests)
+        except Locked as error:
+            self.state.not_stopped |= {guest.vmid: error.message for guest in guests}
+            return []
         return (yield from self.cluster.ask(self._plan))
 
     def _plan(self) -> list[list[Shutdown]]:
@@ -63,16 +59,6 @@ class Shutdowns:
 
     def _note(self, guest: Guest, state: str) -> None:
         self.state.note(state, row=guest_row(guest, state))
-
-    def _not_ready(self) -> dict[int, str]:
-        """Return by VMID why guests cannot be shut down yet."""
-        return self._locked_by_task() or find_booting(self.view.session, self._guests_to_stop())
-
-    def _locked_by_task(self) -> dict[int, str]:
-        """Return the guests that cannot be shut down now, because a task such as a backup holds their lock."""
-        locked = (guest for guest in self._guests_to_stop() if guest.lock)
-        errors = {guest.vmid: locked_error(self.view.session, guest, str(guest.lock)) for guest in locked}
-        return {vmid: error.message for vmid, error in errors.items() if error.details["task"]}
 
     def _guests_to_stop(self) -> list[Guest]:
         """Return the guests to shut down."""

@@ -19,13 +19,12 @@ from ...api.upid import Upid
 from ...common.ignoring import log_ignored
 from ...common.quantity import format_duration, format_short_list
 from ...model.cluster.condition import Condition
+from ...model.ha.timing import HA_UNSEEN_S
 from ...work.engine import WaitNotice
 from ..locate import LIST_LAG_S
 from ..move.in_progress import SHUTDOWN, read_target
 from .view import ClusterView
 
-HA_QUEUE_S = 15
-"""Seconds for which a request to the HA manager may not show in the manager's status."""
 PATIENCE_S = 3600.0
 
 
@@ -78,7 +77,7 @@ class Arrivals:
             if task.type in MIGRATIONS and task.running:
                 target, undecided_s = self._target_of_task(task.parsed_upid), SHUTDOWN
             elif task.type == HA_MOVE_REQUEST:
-                target, undecided_s = "", HA_QUEUE_S
+                target, undecided_s = "", HA_UNSEEN_S
             else:
                 continue
             age = (self.view.cluster_time(task.node) or task.start) - task.start

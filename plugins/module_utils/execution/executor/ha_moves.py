@@ -182,14 +182,14 @@ class HaMoves:
         if error is None:
             move.row = outcome.success_values(follower) | {"state": "moved", "mode": follower.moving.mode}
             self.report.show([move.as_row() | {"state": "done"}])
-        elif error.details.get("died"):
+        elif error.setback.died:
             harm = f"{move.guest.label} crashed in its live migration to {follower.moving.target}"
             move.row = {"state": "failed", "msg": error.message, "harm": harm, "mode": follower.moving.mode}
             move.row["task"] = follower.moving.task
             self.report.show([move.as_row()])
         elif follower.moving.task is not None and not isinstance(error, TransientError):
             move.last_task_at = Upid.parse(follower.moving.task).start
-            move.cancelled = bool(error.details.get("cancelled"))
+            move.cancelled = error.setback.cancelled
             self._note_failure(move, cause(error.message))
 
     def _note_end_of_attempt(self, now: Service) -> None:

@@ -11,8 +11,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from ...model.ha.manager import MOVING, HaStatus
+from ...model.ha.timing import HA_ROUND_S
 
-ROUND = 10.0
 SOONEST = 6.0
 """The least seconds from a request to the start of its move; also the estimate if the rounds are not known."""
 QUEUED = 1.0
@@ -62,9 +62,9 @@ class HaRounds:
 def _to_local_clock(stamp: int, cluster_time: float, now: float) -> float | None:
     """Return a recent timestamp as a time of this machine's clock; None if old or the clocks differ."""
     ago = cluster_time - stamp
-    return now - ago if -EARLY <= ago <= ROUND + EARLY else None
+    return now - ago if -EARLY <= ago <= HA_ROUND_S + EARLY else None
 
 
 def _next_round(round_: float, now: float) -> float:
     """Return the first of the rounds every ten seconds that is not before ``now``."""
-    return now + (round_ - now) % ROUND
+    return now + (round_ - now) % HA_ROUND_S

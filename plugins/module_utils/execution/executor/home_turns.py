@@ -57,6 +57,6 @@ class HomeTurns:
             return leader is not None and leader.asked
         if entry.stage == FAILED and entry.started:
             guest = self.view.guest(entry.move.guest)
-            fails_proof = entry.error is not None and "proof" in entry.error.details
+            fails_proof = entry.error is not None and bool(entry.error.setback.proof)
             return fails_proof or (guest is not None and not guest.running)
         return entry.stage == MOVING

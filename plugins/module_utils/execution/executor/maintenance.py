@@ -27,6 +27,7 @@ from ...common.ignoring import ignoring
 from ...common.spelling import unknown_node_message
 from ...model.ha.maintenance import Maintenance, parse_maintenance
 from ...model.ha.manager import Service, sees_quorum
+from ...model.ha.timing import HA_ACTS_S
 from ...model.software.release import MAINTENANCE_API, parse_version
 from ...model.verdicts.final_state import casualties_of, describe_failed_guests
 from ...work.engine import wait
@@ -37,8 +38,6 @@ from ..rights import read_rights, require_privileges
 from .ha_moves import HaMoves
 
 POLL = 1.0
-UNHEARD = 60.0
-"""Seconds until the manager, which works every 10 s, must have taken the request."""
 TAKING_BACK = 180.0
 """Seconds to wait for the HA manager to stop its attempts after maintenance mode was switched back."""
 ASK_AGAIN = 20.0
@@ -290,9 +289,9 @@ def _await_switch(session: Session, request: MaintenanceRequest, until: float | 
         if has_switched:
             return not moves.busy
         now = session.clock.monotonic()
-        if request.active and not seen.switched_on and now - asked > UNHEARD:
+        if request.active and not seen.switched_on and now - asked > HA_ACTS_S:
             raise Conflict(
-                f"The HA manager did not accept the request for {seen.node} within {UNHEARD:.0f} s. See the journal of"
+                f"The HA manager did not accept the request for {seen.node} within {HA_ACTS_S} s. See the journal of"
                 " pve-ha-crm on the HA master.",
                 node=seen.node,
             )

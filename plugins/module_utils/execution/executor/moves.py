@@ -30,6 +30,7 @@ from ...common.failures import GIVEN_UP, cause, keeps_failing
 from ...common.quantity import format_count
 from ...model.cluster.condition import Condition
 from ...model.cluster.resources import Guest
+from ...model.ha.timing import HA_NOTICES_S, HA_OVERDUE_S
 from ...model.moves.move import Mode, MoveFacts
 from ...model.records.guest_changes import merge_changes
 from ...planning.placement.plan import ParallelLimits
@@ -51,7 +52,7 @@ from ..move.request import MoveRequest
 from ..move.restart import make_follower
 from ..move.start import restarting_with_vm, start_move
 from ..node.cordon import FRESH_S
-from ..power.booting import find_booting
+from ..power.booting import why_not_ready
 from ..power.debts import is_owed_after_migration
 from ..power.owed import OwedStarts
 from .casualties import Casualties
@@ -74,10 +75,6 @@ LOG_EVERY = 20.0
 """Seconds after which the log of a move is read again. The status of the tasks is read for all moves at once."""
 FIRST_LOG = 8.0
 """Seconds after which the log of a move is read for the first time. Before that, it shows no progress."""
-HA_NOTICES = 30.0
-"""Seconds within which the HA manager has closed a failed move. A request before that would be taken for that move."""
-HA_START = 120.0
-"""Seconds within which the HA manager starts a container again whose move has failed."""
 COMES_ALONG = 180.0
 """Seconds within which the HA manager takes a guest along, after the move of the guest that it follows has ended."""
 
@@ -299,7 +296,7 @@ class StepMoves:
         """Put a move that did not converge back in the queue, and report that."""
         self.view.forget()
         self.state.change(entry, stage=WAITING, handle=None, asked=False, why=error.message)
-        entry.not_before = self.session.clock.monotonic() + (HA_NOTICES if entry.move.ha else REST)
+        entry.not_before = self.session.clock.monotonic() + (HA_NOTICES_S if entry.move.ha else REST)
         why = f"{cause(error.message)}. It is tried once more, with the link to itself"
         self._news.append({**entry.common_row_fields(), "state": "missed", "msg": why})
 
@@ -315,7 +312,7 @@ class StepMoves:
         self.view.forget()
         row = {**entry.common_row_fields(), **row, "attempts": len(entry.failed) + 1}
         row = self.queue.second_attempts.with_first_attempt(entry, row)
-        if entry.error is not None and entry.error.details.get("halted"):
+        if entry.error is not None and entry.error.setback.halted:
             # The guest has found another target, but those on the pool that it has filled still wait.
             row["warnings"] = [*row.get("warnings", ()), entry.error.message]
         self.state.change(entry, stage=DONE, row=row, handle=None, target=row["target"])
@@ -354,10 +351,10 @@ class StepMoves:
         failed_targets = targets or (entry.target or entry.move.target,)
         # The HA manager starts its guests itself.
         ran = entry.handle is not None and entry.handle["was_running"] and not entry.handle["ha"]
-        status, node = error.details.get("status"), error.details.get("node")
+        status, node = error.setback.status, error.setback.node
         if ran and status == "stopped":
             self._record_owed_start(entry)
-        if error.details.get("no_start"):
+        if error.setback.no_start:
             self.state.change(entry, no_start=f"{entry.move.label} did not start on {entry.target}")
             self._limit_harm(entry)
         self.state.change(
@@ -367,9 +364,9 @@ class StepMoves:
             asked=False,
             why=error.message,
             failed=entry.failed | dict.fromkeys(failed_targets, error.message),
-            leftovers=[*entry.leftovers, *error.details.get("leftovers", ())],
+            leftovers=[*entry.leftovers, *error.setback.leftovers],
         )
-        if error.details.get("died"):
+        if error.setback.died:
             self.state.change(
                 entry, row={"harm": f"{entry.move.label} crashed in its live migration to {entry.target}"}
             )
@@ -380,13 +377,13 @@ class StepMoves:
         # Nobody has started it again, or it has left its node and the one that it is on does not answer.
         lost = (ran and status == "stopped") or (status == "unknown" and node != entry.move.source)
         lost |= status == "paused" and node != entry.move.source
-        lost |= bool(entry.harm or error.details.get("left_off") or error.details.get("killed"))
+        lost |= bool(entry.harm or error.setback.left_off or error.setback.killed)
         # Other targets are only tried because of the first failure, unless this one has left the guest worse off.
-        is_decisive = lost or error.details.get("converged") is False or error.details.get("cancelled")
-        if entry.error is None or is_decisive or error.details.get("halted"):
+        is_decisive = lost or not error.setback.converged or error.setback.cancelled
+        if entry.error is None or is_decisive or error.setback.halted:
             entry.error = error
         is_repeated = not isinstance(error, Blocked) and keeps_failing(set(entry.failed.values()))
-        if lost or is_repeated or error.details.get("retry") is False or not self.queue.targets(entry):
+        if lost or is_repeated or not error.setback.retry or not self.queue.targets(entry):
             self._give_up(entry, error.message if is_decisive else next(iter(entry.failed.values())))
 
     def _limit_harm(self, harmed: DrainMove) -> None:
@@ -408,8 +405,8 @@ class StepMoves:
         """Mark a move as failed for good, and report it."""
         row = {**entry.common_row_fields(), "state": "failed", "msg": why, "tried": dict(entry.failed)}
         if entry.harm and entry.error is not None:
-            row |= {"harm": entry.harm, "task": entry.error.details.get("task")}
-        if entry.error is not None and entry.error.details.get("cancelled"):
+            row |= {"harm": entry.harm, "task": entry.error.setback.task}
+        if entry.error is not None and entry.error.setback.cancelled:
             row["cancelled"] = True
         self.state.change(entry, stage=FAILED, row=row, handle=None)
         # The cause of the last attempt has its own line.
@@ -479,7 +476,7 @@ class StepMoves:
         if shows_no_move(guest) and (other := self.turns.awaited_by(entry)):
             why = f"{other.move.label} is down, and guests of different nodes must not be down together"
             if other.stage == FAILED:
-                return self._postpone(entry, why, other.move.boot + HA_START)
+                return self._postpone(entry, why, other.move.boot + HA_OVERDUE_S)
             return self._postpone_without_limit(entry, why)
         targets = self._safe_targets(entry, guest, targets)
         if not targets:
@@ -553,7 +550,7 @@ class StepMoves:
                 # The move and the replication would take the same lock.
                 return self._postpone(entry, f"the replication of {moving.label} is running", TASK_PATIENCE)
             if why := self._why_booting(moving, decision.partners):
-                return self._postpone(entry, why)
+                return self._postpone(entry, why, TASK_PATIENCE)
             shown = () if self.exact else entry.move.warnings
             new = (item for item in decision.findings if item.id not in {*shown, *self.request.accept})
             self.report.findings(item.as_dict() for item in new)
@@ -589,10 +586,9 @@ class StepMoves:
     def _why_booting(self, moving: MoveHandle, partners: Iterable[str]) -> str:
         """Return why a VM that the move would shut down may not be ready for that; empty if all are."""
         try:
-            booting = find_booting(self.session, restarting_with_vm(self.session, moving, partners))
+            return why_not_ready(self.session, restarting_with_vm(self.session, moving, partners))
         except ApiError as error:
             return error.message
-        return next(iter(booting.values()), "")
 
     def _record_changes(self, facts: MoveFacts) -> None:
         """Record what a move changes, unless the plan has foreseen it. A move home has nothing to undo."""
@@ -609,7 +605,7 @@ class StepMoves:
         if entry.failed:
             why += f": {cause(next(iter(entry.failed.values())))}"
         if moving.ha:
-            return self._postpone(entry, f"{why}.", HA_START)
+            return self._postpone(entry, f"{why}.", HA_OVERDUE_S)
         self._record_owed_start(entry)
         return self._give_up(entry, f"{why}.")
 
@@ -627,4 +623,4 @@ class StepMoves:
 
 def _patience_for(error: MobilityError) -> float:
     """Return for how long an obstacle is waited for. A backup of several guests is not known as the task of one."""
-    return TASK_PATIENCE if error.details.get("task") or error.details.get("lock") == "backup" else PATIENCE
+    return TASK_PATIENCE if error.setback.task or error.setback.lock == "backup" else PATIENCE

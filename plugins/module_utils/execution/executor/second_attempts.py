@@ -26,11 +26,11 @@ class SecondAttempts:
 
     def grant(self, entry: DrainMove, error: MobilityError) -> bool:
         """Return whether a failed move gets its second attempt, and note that."""
-        details = error.details
-        if details.get("converged") is not False or self.includes(entry):
+        setback = error.setback
+        if setback.converged or self.includes(entry):
             return False
         # Proxmox VE kills a cancelled task that needs more than five seconds to clean up.
-        if details["lock"] or details["leftovers"] or details["status"] != "running":
+        if setback.lock or setback.leftovers or setback.status != "running":
             return False
         self.first_failures[entry.move.id] = error
         return True
@@ -41,7 +41,7 @@ class SecondAttempts:
 
     def note_in_error(self, entry: DrainMove, error: MobilityError) -> None:
         """Add to the error of a second attempt that fewer parallel migrations would not help."""
-        if self.includes(entry) and error.details.get("converged") is False:
+        if self.includes(entry) and not error.setback.converged:
             error.message += " This was the second attempt, with the link to itself."
 
     def with_first_attempt(self, entry: DrainMove, row: dict[str, Any]) -> dict[str, Any]:

@@ -129,7 +129,7 @@ def run_with_closing_look(session: Session, start: GuestStart, work: Callable[[]
             start.ran and touched,
             arrived=False,
             move_failed=isinstance(error, TaskFailed),
-            left_off=bool(error.details.get("left_off")),
+            left_off=error.setback.left_off,
         )
         add_closing_look_to_error(session, error, failed)
         raise

@@ -20,11 +20,10 @@ from ...api.task_list import (
     guest_history,
     search_tasks,
 )
+from ...model.ha.timing import HA_ACTS_S
 from .halted import SURVIVED_S
 
 _START = "qmstart"
-_HA_NOTICES_S = 60
-"""Seconds within which HA starts a VM again that it finds off."""
 _ENDS_PROCESS = (*STOPS, BACKUP, "qmreboot", "qmsuspend", "qmigrate", "qmrollback")
 
 
@@ -53,4 +52,4 @@ def _was_started_twice(session: Session, node: str, vmid: int, since: int) -> bo
         return False
     moves = cluster_tasks(session.get).of_guest(vmid).of_type("qmigrate").since(since).succeeded()
     arrived_at = max((move.end for move in moves), default=None)
-    return arrived_at is None or again[0] - arrived_at < SURVIVED_S + _HA_NOTICES_S
+    return arrived_at is None or again[0] - arrived_at < SURVIVED_S + HA_ACTS_S

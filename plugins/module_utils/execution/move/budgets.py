@@ -55,7 +55,7 @@ def find_exceeded_budget(
     ours = {item.move.guest for item in entries if item.open and item.asked} - {guest.vmid}
     ours |= {item.move.guest for item in entries if item.stage == ALONG and item.move.along in ours}
     moving = restarting & (ours | {item.vmid for item in guests if not shows_no_move(item)})
-    moving |= {item.move.guest for item in entries if item.error is not None and "proof" in item.error.details}
+    moving |= {item.move.guest for item in entries if item.error is not None and bool(item.error.setback.proof)}
     moving |= set(down)
     for budget in budgets_of(guests, policy.max_down, policy.failing):
         # A VM with a proof may lose its service by a live move, so it counts from the start of that until it passes.

@@ -116,7 +116,7 @@ def overtaken_by_backup(session: Session, moving: MoveHandle, error: MobilityErr
     The HA manager takes up to 20 s to start a move. It starts no task for a locked VM, and a container's task fails.
     """
     refused = moving.task is None or any("is locked (" in line for line in error.details.get("log_tail", ()))
-    if not refused or error.details.get("node") != moving.source:
+    if not refused or error.setback.node != moving.source:
         return False
     with ignoring(ApiError):
         for backup in newest_tasks(session, moving.source).of_type(BACKUP):

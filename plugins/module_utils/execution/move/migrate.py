@@ -35,12 +35,13 @@ from ...work.engine import poll_until_over
 from ...work.engine import wait as wait_until
 from ...work.record import Records
 from ...work.report import SILENT, Report
+from ...work.steps import ClusterSteps
 from ..guest.closing import add_closing_look_to_error, run_with_closing_look
 from ..guest.discs import report_ejected
 from ..guest.paused import finish_without_move, noting_running_vms
 from ..locate import find_guest, read_resources
 from ..node.cordon import require_in_service
-from ..power.booting import wait_for_boots
+from ..power.booting import await_ready
 from ..power.owed import OwedStarts
 from ..replication.read import check_rights
 from ..rights import read_rights, require_privileges
@@ -225,15 +226,14 @@ def _carry_out(
 
 
 def _require_booted(session: Session, request: MoveRequest, decision: MoveDecision, moving: MoveHandle) -> None:
-    """Wait for a VM that may still boot before its restart migration. The decision is out of date after that."""
-    began = session.clock.monotonic()
-    why = wait_for_boots(session, restarting_with_vm(session, moving, decision.partners), request.timeout)
-    if not why:
-        return
-    error = outcome.add_guest_location(decision, TimedOut(f"{why}. Run this again when it is up."))
-    if request.timeout and session.clock.monotonic() - began >= request.timeout:
-        raise error
-    raise _Overtaken(error)
+    """Wait until a VM can be shut down for its restart migration. The decision is out of date after a wait."""
+    cluster, guests = ClusterSteps(session), restarting_with_vm(session, moving, decision.partners)
+    try:
+        why = cluster.run(await_ready(cluster, guests, request.timeout), f"{moving.label} to be ready to shut down")
+    except Locked as error:
+        raise outcome.add_guest_location(decision, TimedOut(error.message)) from None
+    if why:
+        raise _Overtaken(outcome.add_guest_location(decision, TimedOut(f"{why}. Run this again when it is up.")))
 
 
 def _start_and_follow(

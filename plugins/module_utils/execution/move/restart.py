@@ -23,11 +23,12 @@ from ...work.owner import NotOwner
 from ...work.steps import ClusterSteps, StepRunner, Steps
 from ..guest.find import read_guest_now
 from ..locate import read_resources
-from ..power.booted import agent_answers, await_boot
+from ..power.booted import await_boot
 from ..power.comeback import bring_back, commands_to_start, may_go_off_warning
 from ..power.owed import OwedStarts
 from ..power.reading import is_stuck_container, read_power
-from ..power.shutdown import MORE_TIME, may_set_limit, shut_down
+from ..power.shutdown import MORE_TIME, may_set_limit
+from ..power.span import Span
 from ..power.start import QUEUED_S, await_power, failed_start_error, request_start
 from .follow import POLL, MoveFollower
 from .handle import MoveHandle
@@ -152,17 +153,12 @@ class RestartFollower(MoveFollower):
         return service is not None and moving.target in (service.node, service.destination)
 
     def _shut_down(self, cluster: ClusterSteps, guests: list[Guest]) -> Steps:
-        session, moving = self.session, self.moving
-        power = yield from cluster.ask(read_power, session, moving.guest)
-        moving.agent |= power.has_agent and not moving.proof and agent_answers(session, power.guest)
-        for guest in guests:
-            self.notes += yield from cluster.ask(self.owed.add, guest)
-        lanes = {guest.vmid: shut_down(cluster, guest, moving.shutdowns[guest.sid]) for guest in guests}
-        errors = yield from cluster.side_by_side(lanes)
-        for guest in guests:
-            if error := errors.get(guest.vmid):
-                partner = "" if guest.vmid == moving.vmid else f"{guest.label} has to migrate along, but "
-                raise TaskFailed(partner + error.message, **error.details)
+        moving = self.moving
+        span = Span(cluster, self.owed, moving.guest, warnings=self.notes)
+        try:
+            yield from span.go_down({guest: moving.shutdowns[guest.sid] for guest in guests})
+        finally:
+            moving.agent |= span.agent and not moving.proof
         if moving.ha:
             # HA forgets a request that it gets before it has noticed the end of the shutdown.
             for guest in guests:
@@ -321,7 +317,7 @@ class RestartFollower(MoveFollower):
             raise
         except PermissionDenied as problem:
             cause = failed_start_error(self.session, guest.vmid, {guest.node})
-            if cause.details.get("task"):
+            if cause.setback.task:
                 problem.message = f"{cause.message} It was not tried again: {problem.message}"
             yield from self._go_back(cluster, problem)
         except MobilityError as problem:

@@ -15,6 +15,7 @@ from ...api.task_list import TaskStatus
 from ...checks.ha import ERROR, stuck_remedy
 from ...model.cluster.condition import Condition, guest_condition
 from ...model.ha.manager import MOVING, RECOVERING, HaStatus, LrmResult, Service
+from ...model.ha.timing import HA_ROUND_S
 from ...model.moves.move import Mode
 from ...model.verdicts.final_state import STOPPED_IN_HA
 from .handle import MoveHandle
@@ -26,7 +27,7 @@ They are counted by the manager's own timestamps: on a busy cluster it can be la
 """
 HA_MASTER_CHANGE = 180.0
 """Seconds without a round of the HA master after which a request fails. A new master needs up to two minutes."""
-ROUND = 12.0
+STALE_RESULTS_S = HA_ROUND_S + 2
 """Seconds after a request in which results of the resource managers may still be those of an earlier one."""
 SETTLE = 20.0
 """Seconds that a guest may take to show its final state after its task has ended well."""
@@ -153,7 +154,7 @@ def waiting_for(moving: MoveHandle, seen: Observation) -> str:
         return ""
     if seen.ha.node_state(moving.source) not in ("online", "maintenance"):
         return f"the HA manager to fence {moving.source}, which does not answer, and to recover the guest"
-    if moving.master_seen is not None and seen.now - moving.master_seen > 3 * ROUND:
+    if moving.master_seen is not None and seen.now - moving.master_seen > 3 * STALE_RESULTS_S:
         return f"the HA manager, whose master {seen.ha.master} has stopped working"
     return ""
 
@@ -215,7 +216,7 @@ def _judge_ha(moving: MoveHandle, seen: Observation) -> MoveVerdict:
         if _has_arrived(moving, seen.target) and (ended or seen.task is None):
             return _done_verdict(problem=bool(seen.task and not seen.task.good))
         return _fail_after_grace_period(moving, seen.now, HA_SETTLE, _explain_not_arrived(moving, seen.target))
-    failed = _find_failed_lrm_result(seen.ha.results, moving) if seen.now - moving.asked_at > ROUND else None
+    failed = _find_failed_lrm_result(seen.ha.results, moving) if seen.now - moving.asked_at > STALE_RESULTS_S else None
     if moving.seen_moving or failed is not None:
         if seen.task is not None and seen.task.running:
             return GOING

@@ -50,7 +50,7 @@ def discs_back_after_failure(session: Session, moves: Collection[MoveHandle]) ->
     try:
         yield
     except MobilityError as error:
-        failed = [moving for moving in moves if error.details.get("node") == moving.source]
+        failed = [moving for moving in moves if error.setback.node == moving.source]
         error.message = " ".join([error.message, *put_discs_back(session, failed)])
         raise
 

@@ -15,10 +15,9 @@ from ...api.task_list import (
 )
 from ...common.ignoring import ignoring, log_ignored
 from ...model.cluster.resources import Guest
+from ...model.ha.timing import HA_ROUND_S
 from ...model.state import ClusterState
 from ...planning.recovery.shutdown import LastSeen, PastTask, ran_before
-
-HA_ROUND_S = 10
 
 
 def died_at(session: Session, state: ClusterState, node: str) -> int | None:

@@ -10,17 +10,18 @@ from dataclasses import dataclass, field
 from ...api.errors import Blocked, MobilityError, TaskFailed
 from ...api.session import Session
 from ...common.grouped import group_by_key
-from ...common.propstring import parse_int, parse_properties
+from ...common.propstring import parse_int
 from ...common.quantity import format_size
 from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import GuestConfig, parse_guest_config
+from ...model.guests.startup import parse_startup
 from ...model.verdicts.final_state import ClosingLook, GuestStart, start_instructions
-from ...planning.failover.drill import LAST
 from ...planning.offsite.restore import SavedCopy
 from ...work.steps import ClusterSteps, Steps
 from ..guest.boot import Boot, BootResult, container_command
 from ..guest.closing import take_closing_look
 from ..guest.proofs import NO_PROOFS, Proofs, is_address
+from ..power.in_order import start_in_turn
 from ..power.start import start_and_watch
 from .restore_guest import Target
 
@@ -36,11 +37,10 @@ class StartRequest:
     boot_order: tuple[str, ...] = ()
     proofs: Proofs = NO_PROOFS
 
-    def turn_of(self, copy: SavedCopy, config: GuestConfig) -> tuple[int, int]:
+    def turn_of(self, copy: SavedCopy, config: GuestConfig) -> tuple[int, float]:
         """Return the guest's place in the start order: by its tags, then by its startup option."""
         turns = (number for number, tag in enumerate(self.boot_order) if tag in copy.tags)
-        startup = parse_properties(config.startup or "", "order")
-        return next(turns, len(self.boot_order)), parse_int(startup, "order", LAST)
+        return next(turns, len(self.boot_order)), parse_startup(config.startup).order
 
 
 @dataclass(slots=True)
@@ -68,12 +68,14 @@ class RestoredStarts:
         configs = [self._config(vmid, copy) for vmid, copy in copies.items()]
         wanted = [item for item in configs if not item.template and (item.onboot or self.request.which == "all")]
         rounds = group_by_key((self.request.turn_of(copies[config.vmid], config), config) for config in wanted)
-        not_before = clock.monotonic()
-        for _turn, together in sorted(rounds.items()):
-            clock.sleep(not_before - clock.monotonic())
-            not_before = clock.monotonic() + _startup_delay_s(together)
+
+        def start(together: Sequence[GuestConfig]) -> float:
+            began = clock.monotonic()
             lanes = {config.vmid: self._boot(copies[config.vmid], config) for config in together}
             self.results.update(cluster.run(cluster.side_by_side(lanes), "the restored guests to boot"))
+            return began + max(parse_startup(config.startup).up_s for config in together)
+
+        start_in_turn(clock, (rounds[turn] for turn in sorted(rounds)), start)
         self._check_guests_at_end(copies)
 
     def _check_guests_at_end(self, copies: Mapping[int, SavedCopy]) -> None:
@@ -115,8 +117,3 @@ class RestoredStarts:
             inside=run_in_container if config.type == "lxc" else None,
         )
         self.results[config.vmid] = yield from start_and_watch(boot)
-
-
-def _startup_delay_s(configs: Sequence[GuestConfig]) -> int:
-    """Return the seconds that the startup options put between these guests and the next ones."""
-    return max(parse_int(parse_properties(config.startup or "", "order"), "up") for config in configs)

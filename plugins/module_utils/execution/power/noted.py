@@ -135,8 +135,8 @@ def with_noted_starts(session: Session, move: Callable[[], Result]) -> Result:
     except NotOwner:
         raise
     except MobilityError as error:
-        is_known = error.details.get("status") in ("stopped", "running")
-        if is_known and not error.details.get("left_off"):
+        is_known = error.setback.status in ("stopped", "running")
+        if is_known and not error.setback.left_off:
             with ignoring(MobilityError):
                 starts = _start_those(session, {error.details["guest"]})
                 error.message = " ".join([error.message, *starts.warnings, starts.failure]).strip()

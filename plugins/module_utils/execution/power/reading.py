@@ -15,13 +15,12 @@ from ...common.ignoring import ignoring
 from ...model.cluster.condition import guest_status
 from ...model.cluster.resources import Guest
 from ...model.ha.manager import MAY_START
+from ...model.ha.timing import HA_ACTS_S
 from ..guest.find import locate_with_status
 
 POLL = 3.0
 HA_STOP = "hastop"
 """The type of the task that asks HA for a shutdown. It ends as soon as the request is queued."""
-_HA_QUEUE_S = 60
-"""Seconds for which such a request may not show in the state of its guest."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,7 +90,7 @@ def _is_stop_queued(session: Session, history: TaskList) -> bool:
     request = history.of_type(HA_STOP).not_failed().newest_first().first()
     if request is None or history.of_type(*STOPS, *STARTS).since(request.start):
         return False
-    return (cluster_time(session, None) or 0) - request.start < _HA_QUEUE_S
+    return (cluster_time(session, None) or 0) - request.start < HA_ACTS_S
 
 
 def failure_of_task(session: Session, history: TaskList) -> str:

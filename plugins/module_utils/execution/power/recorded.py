@@ -27,6 +27,7 @@ from ..rights import read_rights, require_privileges
 from .booted import await_boot, read_uptime
 from .comeback import bring_back, commands_to_start
 from .debts import is_owed_after_migration, stopped_by_owners
+from .in_order import start_in_turn
 from .owed import OwedStarts
 from .reading import POLL
 
@@ -102,16 +103,19 @@ def start_in_order(session: Session, guests: Sequence[Guest], lease: Lease, proo
     startups = {guest.vmid: _read_startup(session, guest) for guest in guests} if len(guests) > 1 else {}
     servers = {debt.vmid: debt.servers for debt in lease.record.stopped if debt.servers}
     groups = start_groups(guests, lambda guest: startups.get(guest.vmid, Startup()), servers)
-    failed: dict[int, str] = {}
-    boots: dict[int, int | None] = {}
-    for group in groups:
+    outcome = Started({}, {})
+
+    def start(group: Sequence[Guest]) -> float:
         started = start_all(OwedStarts(lease.records, lease), group, proofs)
-        failed |= started.failed
-        boots |= started.boots
-        if group is not groups[-1]:
-            delays = {guest: startups[guest.vmid].up_s for guest in group if guest.vmid not in failed}
-            _wait_for_delays(session, lease, delays)
-    return Started(failed, boots)
+        outcome.failed.update(started.failed)
+        outcome.boots.update(started.boots)
+        # The boot of its node may have started a guest a while ago.
+        delays = {guest: startups.get(guest.vmid, Startup()).up_s for guest in group if guest.vmid in started.boots}
+        left_s = max((up_s - read_uptime(session, guest) for guest, up_s in delays.items() if up_s), default=0)
+        return session.clock.monotonic() + left_s
+
+    start_in_turn(session.clock, groups, start, lease.keep_alive)
+    return outcome
 
 
 def _read_startup(session: Session, guest: Guest) -> Startup:
@@ -119,21 +123,6 @@ def _read_startup(session: Session, guest: Guest) -> Startup:
     with ignoring(ApiError):
         return parse_startup(read.config(session, guest).startup)
     return Startup()
-
-
-def _wait_for_delays(session: Session, lease: Lease, delays: Mapping[Guest, int]) -> None:
-    """Wait until each guest has run for its seconds. The boot of its node may have started it a while ago."""
-    left = {guest: up_s - read_uptime(session, guest) for guest, up_s in delays.items() if up_s}
-    if not left:
-        return
-    until = session.clock.monotonic() + max(left.values())
-
-    def is_over() -> bool:
-        lease.keep_alive()
-        return session.clock.monotonic() >= until
-
-    labels = format_short_list([guest.label for guest in left])
-    wait(is_over, session.clock, None, POLL, f"the startup delay of {labels}")
 
 
 def start_left_off(session: Session, lease: Lease, report: Report) -> None:

@@ -14,13 +14,13 @@ from ...common.quantity import format_duration
 from ...model.cluster.condition import Condition
 from ...model.cluster.resources import Guest
 from ...model.guests.startup import HA_LIMIT_S, STOP_TIMEOUT_S
+from ...model.ha.timing import HA_OVERDUE_S
 from ...work.steps import ClusterSteps, Steps
 from ..rights import recent_rights, require_privileges
 from .reading import HA_STOP, POLL, Power, failure_of_task, read_power
 from .request import request_power
 
 _SLACK_S = 15
-_HA_QUEUE_S = 120
 _HA_WORKER_S = 3600
 """The most seconds to wait while HA's workers on the node are busy with other guests."""
 _LOST_ANSWER_S = 15.0
@@ -123,7 +123,7 @@ def _is_overdue(power: Power, chosen_s: int, *, waited_s: float, has_begun: bool
         return True
     if has_begun or not power.guest.managed:
         return waited_s > patience_s(chosen_s)
-    queue_s = _HA_WORKER_S if power.guest.hastate == "request_stop" else _HA_QUEUE_S
+    queue_s = _HA_WORKER_S if power.guest.hastate == "request_stop" else HA_OVERDUE_S
     return waited_s > patience_s(chosen_s) + queue_s
 
 

@@ -28,6 +28,7 @@ from ..guest.debts import debts_for_departures, make_debt
 from ..locate import read_resources
 from ..move.policy import resolve_placement
 from ..node.last_seen import died_at, were_running
+from ..power.in_order import start_in_turn
 from ..snapshot.networks import with_network_evidence
 from . import holds
 from .backups import report_newest_backups
@@ -387,7 +388,9 @@ def _start_in_rounds(run: Recovery, planned: Sequence[Rescue], owed: Sequence[Ca
     running = [rescue for rescue in planned if rescue.item.start]
     to_start = [*owed, *(rescue.item for rescue in running)]
     rounds = sorted(group_by_key((item.turn, item) for item in to_start).items())
-    for number, (turn, items) in enumerate(rounds, 1):
+
+    def start(number: int) -> float:
+        turn, items = rounds[number - 1]
         for item in items:
             run.result.of(item.guest).start_order = number
         in_round = [rescue for rescue in running if rescue.item.turn == turn]
@@ -396,8 +399,9 @@ def _start_in_rounds(run: Recovery, planned: Sequence[Rescue], owed: Sequence[Ca
         for rescue in in_round:
             if rescue.keep:
                 starter.start(_take_over_guests(run, [rescue]))
-        if number < len(rounds):
-            starter.end_round(items)
+        return starter.end_round(items) if number < len(rounds) else 0.0
+
+    start_in_turn(run.session.clock, range(1, len(rounds) + 1), start, lambda: run.show(()))
     starter.give_back_running(_take_over_guests(run, [rescue for rescue in planned if not rescue.item.start]))
     starter.finish()
 

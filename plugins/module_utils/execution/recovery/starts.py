@@ -17,7 +17,7 @@ from ...model.records.recovery import taken_from_ha
 from ...model.replication.replica_failure import load_key_command
 from ...model.zfs.datasets import locked_roots
 from ...planning.recovery.plan import Casualty, dataset_name
-from ...work.engine import WorkGroup, WorkQueue, poll_until_over, wait
+from ...work.engine import WorkGroup, WorkQueue, poll_until_over
 from ...work.report import Row
 from ...work.steps import ClusterSteps, StepRunner, Steps
 from ..guest.boot import Boot, container_command
@@ -79,15 +79,13 @@ class Starter:
         twins = run.shell.running_on(run.node, taken)
         return {item.guest.vmid: self._give_back(item.guest) for item in items if item.guest.vmid in twins}
 
-    def end_round(self, items: Iterable[Casualty]) -> None:
-        """Wait for the guests that can prove their boot, and for the delay in their startup option."""
-        clock = self.run.session.clock
+    def end_round(self, items: Iterable[Casualty]) -> float:
+        """Wait for the guests that can prove their boot. Return the monotonic time at which their delays end."""
         in_round = [self.started[item.guest.vmid] for item in items if item.guest.vmid in self.started]
         self._await_boots(
             [item for item, _began in in_round if self._proof(item) or item.config.agent or item.guest.type == "lxc"]
         )
-        until = max((began + item.delay_s for item, began in in_round), default=0.0)
-        wait(lambda: self.run.show(()), clock, until, 5.0, "the startup delay of the guests before")
+        return max((began + item.delay_s for item, began in in_round), default=0.0)
 
     def finish(self) -> None:
         """Wait for the boot of all started guests that have not been checked yet."""

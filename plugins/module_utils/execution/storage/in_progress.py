@@ -137,7 +137,7 @@ def is_start_owed(session: Session, guest: Guest, history: TaskList, *, unmoved:
     shutdown = None if debts else _own_shutdown_for_disks(session, guest, history, unmoved=unmoved)
     if shutdown is not None and records.remedy_to_record_in_cluster():
         debts = [OwedStart(shutdown.node, shutdown.start, range(shutdown.start, shutdown.end + 1))]
-    return bool(left_off(records, ((guest, debt) for debt in debts)))
+    return bool(left_off(records, [(guest, debt) for debt in debts]))
 
 
 def _own_shutdown_for_disks(session: Session, guest: Guest, history: TaskList, *, unmoved: bool) -> ListedTask | None:

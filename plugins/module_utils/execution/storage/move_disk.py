@@ -51,7 +51,8 @@ def run(
     """Move disks of one guest to a storage, and return the module's result.
 
     :param check: whether this is check mode, in which no write is sent.
-    :param wait: whether to wait until all disks have moved; otherwise only the first move is started.
+    :param wait: whether to wait until all disks have moved; otherwise only the first move is started. Work that
+        shuts the guest down is always finished.
     :param afterwards: a function that completes a change of the storage ID while the guest is off; see
         :class:`DiskWork`.
     """
@@ -107,11 +108,10 @@ def _carry_out(
         return result | {"old_disks": old_disk_rows(session, decision.guest, decision.config, decision.request)}
     work.afterwards = afterwards or work.afterwards
     mover = DiskMover(session, work)
-    if not wait and work.steps:
+    if not wait and work.steps and not work.restarts:
         mover.poll()
         if work.over:
             return result | finished_values(mover) | _old_disks(mover)
-        result["restarted"] = False
         return result | {"task": work.step.task if work.step is not None else None, "progress": mover.rows()[-1]}
     return run_with_closing_look(session, read_guest_start(session, work), lambda: result | _run_mover(mover, report))
 
@@ -232,7 +232,9 @@ def _handle_timeout(mover: DiskMover) -> None:
             return
         if not refused:
             end = " and was cancelled."
-    if not mover.session.is_short_call and work.cut_short(cancel=request.on_timeout == "cancel"):
+    if not mover.session.is_short_call:
+        work.cut_short(cancel=request.on_timeout == "cancel")
+    if work.off:
         # Nobody else would start the guest.
         poll_until_over(mover, mover.session.clock, None, SILENT)
         if not work.steps:
@@ -240,7 +242,7 @@ def _handle_timeout(mover: DiskMover) -> None:
         task, end = None, f". {work.guest.label} runs again. Run this again to resume."
     raise TimedOut(
         f"Moving disks of {work.guest.label} to {request.storage} did not end within {request.timeout:g} s{end}{lag}"
-        f"{_describe_disk_locations(mover)}{refused}{disk_outcome.describe_stopped_guests([work])}",
+        f"{_describe_disk_locations(mover)}{refused}",
         task=task,
         **disk_outcome.failure_details(work),
     )

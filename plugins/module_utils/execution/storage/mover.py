@@ -8,7 +8,6 @@ Only reads are repeated: a write whose answer is lost is looked for, and never s
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -22,7 +21,6 @@ from ...api.errors import (
     MaybeSent,
     MobilityError,
     NotFound,
-    TaskFailed,
     TransientError,
 )
 from ...api.progress import Progress
@@ -33,23 +31,20 @@ from ...api.upid import Upid
 from ...common.ignoring import log_ignored
 from ...model.guests.guest_config import GuestConfig, parse_guest_config
 from ...model.guests.startup import chosen_limit_s, parse_startup
+from ...model.ha.manager import MAY_START
 from ...model.storage.disk import Disk
-from ...work.engine import WaitNotice
 from ...work.owner import require_controller
 from ...work.record import Records
 from ...work.report import Row
 from ...work.steps import ClusterSteps, StepRunner, Steps
 from ..guest.find import locate_with_status
-from ..guest.proofs import NO_PROOFS
 from ..move.start import find_started_task
-from ..power.booted import agent_answers, await_boot
-from ..power.booting import why_booting
-from ..power.comeback import bring_back
+from ..power.booting import await_ready
 from ..power.owed import OwedStarts
-from ..power.reading import Power, read_power
-from ..power.shutdown import shut_down
+from ..power.reading import read_power
+from ..power.span import Span
 from . import outcome as disk_outcome
-from .in_progress import adopt_or_await_task, find_running_disk_move, ha_conflict_error, ha_will_start
+from .in_progress import adopt_or_await_task, find_running_disk_move, ha_conflict_error
 from .new_id import StorageIdChange, describe_current_ids
 from .old_disks import require_sources_unneeded
 from .work import DiskStep, DiskWork
@@ -62,8 +57,6 @@ TRIES = 3
 """How often another change of the guest may come first."""
 WRITES = TRIES + 2
 """The most writes that are sent for each disk that gets a new storage ID."""
-READY_S = 3600.0
-"""The most seconds to wait until a guest can be shut down."""
 SHORT, POLL = 1.0, 2.0
 """Shortest pause between polls, and the pause when it is unknown how long the copy will take."""
 
@@ -85,9 +78,7 @@ class DiskMover:
     _log: tasks.TaskLog | None = None
     _seen: GuestConfig | None = None
     _power: StepRunner | None = None
-    _had_agent: bool = False
-    _off_since: float | None = None
-    _downtime_s: float = 0.0
+    _span: Span | None = None
 
     @property
     def lines(self) -> list[str]:
@@ -117,8 +108,8 @@ class DiskMover:
             }
             for row in work.moves
         ]
-        if rows and work.over and self._downtime_s:
-            downtime = {"mode": "restart", "downtime_ms": 1000 * self._downtime_s}
+        if rows and work.over and self._span is not None and self._span.off_s:
+            downtime = {"mode": "restart", "downtime_ms": 1000 * self._span.off_s}
             rows.append({**rows[0], "disk": None, "duration_s": None, **downtime})
         doing = "waiting" if work.phase == "stop" and not work.is_stopping else _DOING.get(work.phase)
         if work.over or (step is None and doing is None):
@@ -141,19 +132,24 @@ class DiskMover:
 
         :raises MobilityError: a step has failed for good; the error says where the disks are now.
         """
+        work = self.work
+        if self._power is None and work.restart and work.phase not in ("look", "foreign"):
+            self._power = StepRunner(self._with_guest_off(ClusterSteps(self.session)))
+        if self._power is not None:
+            self._power.poll()
+        else:
+            self._poll_phase()
+
+    def _poll_phase(self) -> None:
         match self.work.phase:
             case "look":
                 self._check_for_running_move()
             case "foreign":
                 self._poll_foreign_task()
-            case "stop":
-                self._poll_power(self._shut_down)
             case "move":
                 self._poll_current_disk()
             case "undo":
                 self._undo()
-            case "start":
-                self._poll_power(self._start)
 
     # ------------------------------------------------------------ moves by others
 
@@ -185,7 +181,7 @@ class DiskMover:
         work.phase = "move"
         self._adopt_moved_disks(self.config(), work.foreign)
         work.foreign = None
-        if work.phase == "move" and work.restart and not work.moves:
+        if work.phase == "move" and work.restart and not work.moves and self._power is None:
             work.phase = "stop"
 
     def _adopt_moved_disks(self, config: GuestConfig, task: str | None = None) -> None:
@@ -215,81 +211,56 @@ class DiskMover:
 
     # ------------------------------------------------------------ stop and start
 
-    def _poll_power(self, steps: Callable[[ClusterSteps], Steps]) -> None:
-        """Do the next step of the shutdown or the start. Each leaves its phase when it is over."""
-        runner = self._power or StepRunner(steps(ClusterSteps(self.session)))
-        self._power = None
-        runner.poll()
-        self._power = None if runner.over else runner
-
-    def _await_ready_to_stop(self, cluster: ClusterSteps) -> Steps:
-        """Wait while the guest may still boot, or has a lock. If a shutdown fails, HA sets the state ``error``."""
-        session, guest = self.session, self.work.guest
-        notice = WaitNotice(session.clock, session.clock.monotonic())
-        power = yield from cluster.ask(read_power, session, guest)
-        while why := _why_not_ready(session, power):
-            if notice.waited > READY_S:
-                self._give_up(Locked(f"{why}. Run this again when it can be shut down."))
-            notice.waiting_for(f"a guest: {why}")
-            yield POLL
-            power = yield from cluster.ask(read_power, session, guest)
-            if not power.guest.running or power.is_going_down:
-                self._give_up(Conflict(f"{guest.label} was shut down by another user. Run this again."))
-
-    def _shut_down(self, cluster: ClusterSteps) -> Steps:
-        """Shut the guest down, and go on to moving once it is off."""
-        session, work = self.session, self.work
-        yield from self._await_ready_to_stop(cluster)
-        _path, current = yield from cluster.ask(locate_with_status, session, work.guest.path)
-        if ha_will_start(current) and not work.is_stopping:
-            self._give_up(ha_conflict_error(work.guest))
-        config = yield from cluster.ask(self.config)
-        self._had_agent = config.agent and agent_answers(session, work.guest)
-        warnings = yield from cluster.ask(OwedStarts(Records(session)).add, work.guest)
-        if warnings and session.clock.announce is not None:
-            session.clock.announce(warnings[0])
-        work.warnings += warnings
-        work.is_stopping = True
-        self._off_since = session.clock.monotonic()
-        chosen_s = chosen_limit_s(parse_startup(config.startup), work.request.stop_timeout)
+    def _with_guest_off(self, cluster: ClusterSteps) -> Steps:
+        """Do the rest of the work while the guest is off, and end it once the guest has booted."""
+        work = self.work
+        span = self._span = Span(cluster, OwedStarts(Records(self.session)), work.guest, warnings=work.warnings)
         try:
-            now = yield from shut_down(cluster, work.guest, chosen_s)
+            if work.phase == "stop" and not work.is_stopping:
+                yield from self._await_ready(cluster)
+            yield from span.while_off(self._move_while_off(span))
+        except MobilityError as error:
+            error.details = disk_outcome.failure_details(work) | error.details
+            raise
+        finally:
+            work.phase = "over"
+            work.was_started = span.was_off
+
+    def _await_ready(self, cluster: ClusterSteps) -> Steps:
+        guest = self.work.guest
+        has_waited = yield from await_ready(cluster, [guest])
+        power = yield from cluster.ask(read_power, self.session, guest)
+        if has_waited and (power.is_going_down or not power.guest.running):
+            raise Conflict(f"{guest.label} was shut down by another user. Run this again.")
+        if not power.guest.running and power.guest.hastate in MAY_START:
+            raise ha_conflict_error(guest)
+
+    def _move_while_off(self, span: Span) -> Steps:
+        work = self.work
+        if work.phase == "stop":
+            yield from self._shut_down(span)
+        while work.phase != "start":
+            yield from span.cluster.ask(self._poll_phase)
+            yield POLL
+        if work.trouble is not None:
+            raise work.trouble
+
+    def _shut_down(self, span: Span) -> Steps:
+        """Shut the guest down, and go on to moving once it is off."""
+        cluster, work = span.cluster, self.work
+        work.is_stopping = True
+        startup = parse_startup((yield from cluster.ask(self.config)).startup)
+        try:
+            yield from span.go_down({work.guest: chosen_limit_s(startup, work.request.stop_timeout)})
         except MobilityError as error:
             rest = "No further volume" if work.moves else "No volume"
             error.message = f"{rest} of {work.guest.label} was moved, because {error.message}"
-            work.phase = "move"
-            self._give_up(error)
-            return
+            raise
         work.phase = "move"
-        if now.node != work.guest.node:
-            self._give_up(Conflict(f"HA has just migrated {work.guest.label} to another node. Run this again."))
-        elif not any(step.task for step in work.steps):
-            # A shutdown applies pending changes.
-            self._adopt_moved_disks((yield from cluster.ask(self.config)))
-
-    def _start(self, cluster: ClusterSteps) -> Steps:
-        """Start the guest again, and end the work once it has booted."""
-        work = self.work
-        try:
-            work.was_started = not (yield from cluster.ask(self._is_guest_running))
-            warnings = yield from bring_back(cluster, work.guest, OwedStarts(Records(self.session)))
-            if self._off_since is not None:
-                self._downtime_s = self.session.clock.monotonic() - self._off_since
-            booted = yield from await_boot(cluster, work.guest, NO_PROOFS, agent=self._had_agent, in_budget=False)
-            warnings += booted.warnings
-        except MobilityError as failure:
-            text = f"{work.guest.label} could not be started again: {failure.message}"
-            if work.trouble is None:
-                details = disk_outcome.failure_details(work) | {"task": failure.details.get("task")}
-                work.trouble = TaskFailed(text, **details)
-            else:
-                work.trouble.message += f" {text}"
-            work.trouble.details["left_off"] = True
-        else:
-            work.warnings += warnings
-            if work.trouble is not None:
-                work.trouble.message = " ".join([work.trouble.message, *warnings])
-        self._end()
+        if (yield from cluster.ask(locate_with_status, self.session, work.guest.path))[0] != work.guest.path:
+            raise Conflict(f"HA has just migrated {work.guest.label} to another node. Run this again.")
+        # A shutdown applies pending changes.
+        self._adopt_moved_disks((yield from cluster.ask(self.config)))
 
     def _is_guest_running(self) -> bool:
         return locate_with_status(self.session, self.work.guest.path)[1].get("status") == "running"
@@ -474,7 +445,7 @@ class DiskMover:
         if work.new_ids:
             work.trouble, work.phase, work.writes = error, "undo", 0
             return
-        if not work.restart or work.phase == "stop":
+        if not work.restart:
             raise error
         work.trouble = error
         work.phase = "start"
@@ -535,15 +506,6 @@ def disk_move_parameters(work: DiskWork, step: DiskStep) -> dict[str, Any]:
         "digest": work.digest or None,
         "format": request.format_of(step.disk),
     }
-
-
-def _why_not_ready(session: Session, power: Power) -> str:
-    """Return why a guest cannot be shut down yet; empty if it can."""
-    if not power.guest.running or power.is_going_down:
-        return ""
-    if power.guest.lock:
-        return f"{power.guest.label} is locked ({power.guest.lock})"
-    return why_booting(session, power)
 
 
 def _is_lost_race(why: str) -> bool:

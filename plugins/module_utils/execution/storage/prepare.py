@@ -176,7 +176,7 @@ def _judge_shutdown(session: Session, work: DiskWork, known: ClusterState | None
     :raises Blocked: one of them blocks, and was not accepted.
     """
     guest, request = work.guest, work.request
-    if request.preflight == "skip" or work.power_task is not None:
+    if request.preflight == "skip" or work.is_stopping:
         return []
     findings = judge_shutdown_for_disks(session, guest, int(request.stop_timeout), known)
     what = f"Disks of {guest.label} cannot move to {request.storage}"

@@ -62,8 +62,7 @@ def plan_shutdown(session: Session, work: DiskWork, config: GuestConfig, history
     work.restart = True
     if work.phase == "move":
         work.phase = "stop"
-        work.power_task = find_running_shutdown(session, history)
-        work.is_stopping = work.power_task is not None
+        work.is_stopping = find_running_shutdown(session, history) is not None
 
 
 def plan_pending_restart(session: Session, guest: Guest, config: GuestConfig, request: DiskRequest) -> DiskWork | None:

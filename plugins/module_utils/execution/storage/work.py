@@ -53,7 +53,7 @@ class DiskWork:
         by one, ``undo`` new storage IDs after a failure, ``start`` the guest again, ``over``.
     :ivar foreign: UPID of a task that locks the configuration of the guest, and does not say what it moves.
     :ivar restart: whether the guest was running, and is started again at the end.
-    :ivar power_task: UPID of a shutdown that an interrupted run has started.
+    :ivar is_stopping: whether its shutdown has begun, perhaps in an interrupted run.
     :ivar was_started: whether the guest was off when its start was due.
     :ivar most_moves: the number of moved disks from which no further copy starts, once the time is up.
     :ivar trouble: a failure to report when the guest is running again.
@@ -72,7 +72,6 @@ class DiskWork:
     phase: str = "move"
     foreign: str | None = None
     restart: bool = False
-    power_task: str | None = None
     is_stopping: bool = False
     was_started: bool = False
     most_moves: int | None = None
@@ -112,13 +111,12 @@ class DiskWork:
         stopping = self.phase == "stop" and self.is_stopping
         return self.restart and (stopping or self.phase in ("move", "undo", "start"))
 
-    def cut_short(self, *, cancel: bool = False) -> bool:
-        """Start no further copy, and return whether the guest is off for the work.
+    def cut_short(self, *, cancel: bool = False) -> None:
+        """Start no further copy.
 
-        Unless the work is cancelled, such a guest gets its first copy. Each run would restart it in vain otherwise.
+        Unless the work is cancelled, a guest that is off gets its first copy, or each run would restart it in vain.
         """
         self.most_moves = 1 if self.off and not cancel else 0
-        return self.off
 
     @property
     def is_cut_short(self) -> bool:

@@ -20,6 +20,7 @@ from ...common.quantity import format_short_list
 from ...model.cluster.options import parse_cluster_options
 from ...model.cluster.resources import Guest
 from ...model.ha.maintenance import parse_maintenance
+from ...model.ha.timing import HA_OVERDUE_S
 from ...model.records.recovery import local_disks
 from ...model.state import ClusterState
 from ...planning.upgrade.progress import NodeStep
@@ -33,8 +34,6 @@ from .run import UpgradeRun
 from .settings import set_guest_options, set_ha_state
 
 _PARTS = frozenset({"nodes", "guests", "guest_configs", "storages", "replication"})
-_LET_GO_S = 120.0
-"""Seconds to wait for the HA manager to drop a guest. It does so in its next round."""
 _RECOVERING_POLICIES = ("failover", "migrate")
 """The values of ``shutdown_policy`` with which guests do not wait for a node that reboots."""
 
@@ -100,7 +99,7 @@ def _await_dropped(run: UpgradeRun, guests: Sequence[Guest]) -> None:
         return read.ha_manager(run.session).services.keys().isdisjoint(guest.sid for guest in guests)
 
     clock, labels = run.session.clock, format_short_list([guest.label for guest in guests])
-    if not wait(are_dropped, clock, clock.monotonic() + _LET_GO_S, POLL, f"HA to ignore {labels}"):
+    if not wait(are_dropped, clock, clock.monotonic() + HA_OVERDUE_S, POLL, f"HA to ignore {labels}"):
         raise TimedOut(f"The HA manager has not let go of {labels}. See the journal of pve-ha-crm on the HA master.")
 
 
@@ -188,5 +187,5 @@ def give_all_back(run: UpgradeRun, name: str) -> None:
         return not run.progress.nodes[name].ha_states
 
     clock = run.session.clock
-    if not wait(are_back, clock, clock.monotonic() + _LET_GO_S, POLL, f"HA to list {name} as online"):
+    if not wait(are_back, clock, clock.monotonic() + HA_OVERDUE_S, POLL, f"HA to list {name} as online"):
         raise TimedOut(f"HA does not list {name} as online, so it would migrate its guests. See ha-manager status.")

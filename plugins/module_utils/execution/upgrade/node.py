@@ -8,16 +8,18 @@ from typing import Any
 
 from ...api.errors import ApiError, Invalid, NodeUnreachable, TaskFailed, TimedOut
 from ...common.quantity import format_duration
+from ...model.ha.timing import HA_OVERDUE_S
 from ...model.software.hypervisor import KERNEL
 from ...planning.upgrade.next_step import next_step
 from ...planning.upgrade.progress import NodeStep
 from ...work.engine import wait
+from ...work.steps import ClusterSteps
 from ..node.restart import require_no_guest_processes, require_no_guests, restart_node
 from ..packages.apt import Apt
 from ..packages.checklist import checklist_before_restart, is_step_to_nine
 from ..packages.run import PackageRequest
 from ..packages.run import run as run_packages
-from ..power.booting import wait_for_boots
+from ..power.booting import await_ready
 from . import ha_stayers, staying
 from .baseline import require_healthy_as_before
 from .effect import note_outstanding
@@ -32,8 +34,6 @@ HOOK_LEASE_S = 1800
 PACKAGES_LEASE_S = 900
 """Seconds for which the lease is taken before a package command, such as a download, which cannot renew it."""
 SSH_POLL_S = 5.0
-_FENCED_S = 120
-"""Seconds after which HA recovers the guests of a node that is gone."""
 _HOOK_STEPS = {
     "before": NodeStep.PREPARE,
     "install": NodeStep.INSTALL,
@@ -145,7 +145,8 @@ def _restart_is_due(run: UpgradeRun, name: str) -> bool:
     if _has_restarted(run, name):
         return False
     _wait_until_free(run, name)
-    if wait_for_boots(run.session, run.stayers(name)):
+    cluster = ClusterSteps(run.session)
+    if cluster.run(await_ready(cluster, run.stayers(name)), f"the guests of {name} to be ready to shut down"):
         _wait_until_free(run, name)
     require_modules(run, name)
     # Users may have shut a guest down meanwhile, or given it back to HA.
@@ -184,7 +185,7 @@ def wait_until_back(run: UpgradeRun, name: str) -> None:
     node = progress.nodes[name]
     if node.step not in (NodeStep.RESTART, NodeStep.VERIFY):
         return
-    with ha_stayers.giving_back(run, [name], is_over=False, after_s=max(node.absence_s, _FENCED_S)):
+    with ha_stayers.giving_back(run, [name], is_over=False, after_s=max(node.absence_s, HA_OVERDUE_S)):
         back = require_healthy_as_before(
             run,
             name,

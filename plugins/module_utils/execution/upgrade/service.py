@@ -12,7 +12,8 @@ from ...api.errors import Locked, MobilityError, TaskFailed
 from ...checks.condition import LIVE_MOVES_KILL
 from ...common.quantity import format_short_list, join_with_and, singular_or_plural
 from ...model.cluster.resources import Guest
-from ...model.guests.start_command import HA_ROUND_S, start_command
+from ...model.guests.start_command import start_command
+from ...model.ha.timing import HA_ACTS_S
 from ...planning.upgrade.onboot import started_by_boot
 from ..executor import maintenance
 from ..guest.changes import undo_changes
@@ -260,7 +261,7 @@ def pending_undo_commands(run: UpgradeRun, name: str) -> dict[str, str]:
     for guest in seen.guests:
         if state := node.ha_states.get(guest.sid):
             # HA has to see the end of maintenance mode first.
-            held[f"HA ignores {guest.label}"] = f"sleep {HA_ROUND_S}; ha-manager set {guest.sid} --state {state}"
+            held[f"HA ignores {guest.label}"] = f"sleep {HA_ACTS_S}; ha-manager set {guest.sid} --state {state}"
         if options := node.boot_options.get(guest.sid):
             held[f"the start at boot of {guest.label} is changed"] = command_to_set(guest, options)
     return held

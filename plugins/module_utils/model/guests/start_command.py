@@ -5,12 +5,8 @@
 from __future__ import annotations
 
 from ..cluster.resources import Guest
+from ..ha.timing import HA_NOTICES_S
 
-HA_ROUND_S = 30
-"""Seconds to wait between two changes of a guest's HA state.
-
-The HA manager reads its configuration every 10 s. Until it has seen ``disabled``, it refuses any other state.
-"""
 MOVE_LOCKS = ("migrate", "disk")
 """The locks of a migration, and of the move of a container's volume."""
 _RESUMABLE = frozenset({"paused", "io-error"})
@@ -28,7 +24,7 @@ def start_command(guest: Guest, *, unlock: bool = False) -> str:
         steps.append(f"{tool} unlock {guest.vmid}")
     if guest.hastate == "error":
         steps.append(f"ha-manager set {guest.sid} --state disabled")
-        steps.append(f"sleep {HA_ROUND_S}")
+        steps.append(f"sleep {HA_NOTICES_S}")
         steps.append(f"ha-manager set {guest.sid} --state started")
     elif guest.status in _RESUMABLE:
         steps.append(f"qm resume {guest.vmid}")

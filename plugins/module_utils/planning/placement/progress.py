@@ -87,7 +87,7 @@ class DrainMove:
             arrived=False,
             moved_live_at=moved_live_at(self.row),
             move_failed=self.stage == FAILED and self.error is not None and self.error.kind == "task_failed",
-            left_off=self.error is not None and bool(self.error.details.get("left_off")),
+            left_off=self.error is not None and self.error.setback.left_off,
         )
 
     def common_row_fields(self) -> dict[str, Any]:
