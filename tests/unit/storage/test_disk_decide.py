@@ -338,7 +338,7 @@ STOPPED_AT = 0x6B03AB00
 def after(kind: str, status: str = "OK", user: str = "other@pam") -> dict[str, Any]:
     """A task of the container that ended after all others."""
     upid = f"UPID:pve1:00000BB2:0003C64C:{STOPPED_AT + 200:08X}:{kind}:100:{user}:"
-    return {"upid": upid, "type": kind, "status": status, "endtime": STOPPED_AT + 210}
+    return {"upid": upid, "type": kind, "status": status, "starttime": STOPPED_AT + 200, "endtime": STOPPED_AT + 210}
 
 
 def without_notes(monkeypatch, *, may_be_elsewhere):
@@ -354,10 +354,19 @@ def without_notes(monkeypatch, *, may_be_elsewhere):
 def stopped(user: str = "root@pam", moved_after: int | None = None) -> list[dict[str, Any]]:
     """The newest tasks of a container that was shut down, and perhaps moved so many seconds later."""
     stop = f"UPID:pve1:00000BB0:0003C640:{STOPPED_AT - 4:08X}:vzshutdown:100:{user}:"
-    rows = [{"upid": stop, "type": "vzshutdown", "status": "OK", "endtime": STOPPED_AT}]
+    rows = [{"upid": stop, "type": "vzshutdown", "status": "OK", "starttime": STOPPED_AT - 4, "endtime": STOPPED_AT}]
     if moved_after is not None:
         move = f"UPID:pve1:00000BB1:0003C646:{STOPPED_AT + moved_after:08X}:move_volume:100:root@pam:"
-        rows.insert(0, {"upid": move, "type": "move_volume", "status": "OK", "endtime": STOPPED_AT + 100})
+        rows.insert(
+            0,
+            {
+                "upid": move,
+                "type": "move_volume",
+                "status": "OK",
+                "starttime": STOPPED_AT + moved_after,
+                "endtime": STOPPED_AT + 100,
+            },
+        )
     return rows
 
 
