@@ -37,7 +37,7 @@ def test_check_mode_writes_nothing(lab: Lab) -> None:
     outcome = run("check_only", lab)
     assert outcome.code == 0, outcome.text
     assert lab.writes() == []
-    assert "→" not in outcome, "progress is not shown in check mode"
+    assert all(", about " in line for line in outcome.text.splitlines() if "→" in line), "only the cost is shown"
 
 
 REFUSED: dict[str, dict[str, Any]] = {
