@@ -1,3 +1,4 @@
+---
 minor_changes:
   - cluster_info - the result has schema 7, with ``arch`` of nodes, ``memory_shared`` in ``node_facts``, ``least_mem`` of guests, and their ``gateways``.
   - preflight - the new finding ``cpu-arch`` keeps guests from nodes with another CPU architecture, in every command that migrates or recovers them.

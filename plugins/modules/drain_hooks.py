@@ -32,7 +32,7 @@ options:
     description:
       - V(load) checks O(files) as C(--syntax-check) would.
       - V(wait) waits for migrations in progress from the node, V(wait_back) for those to it.
-      - V(start) starts the guests that the drain has shut down, once maintenance mode has ended.
+      - V(start) starts the guests that the drain has shut down, while it follows the end of maintenance mode.
       - V(add) records O(guests). V(due) returns the recorded guests that run again.
       - V(settle) removes O(guests) from the record, and warns of the others. V(abandon) then removes those too.
     type: str
@@ -121,7 +121,7 @@ def work(call: Call) -> dict[str, Any]:
             return {"changed": False}
         return wait_for_moves(call.session, request, call.report, returning=params["step"] == "wait_back")
     if params["step"] == "start":
-        return {"changed": not call.check and start_before_failback(call.session, request)}
+        return {"changed": False} if call.check else start_before_failback(call.session, request, call.report)
     hooks = OwedHooks(call.session, request, check=call.check)
     if params["step"] == "add":
         return hooks.add(guests)

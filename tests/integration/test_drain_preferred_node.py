@@ -35,3 +35,19 @@ def test_it_is_left_for_a_maintenance_mode_that_may_follow(options, tmp_path):
 def test_check_mode_refuses_too(tmp_path):
     with pytest.raises(Blocked, match="an HA rule prefers this node"):
         drain(Lab.from_dict(CLUSTER), tmp_path / "journal", check=True, require_empty=True)
+
+
+def test_a_guest_that_stayed_does_not_wait_for_the_failback():
+    guests = {
+        100: CLUSTER["guests"][100] | {"memory": "32G"},
+        101: CLUSTER["guests"][101] | {"ha": True},
+    }
+    cluster = CLUSTER | {"guests": guests, "node_defaults": {"link_speed": "1Gbit", "release": 9.3}}
+    with running_lab(cluster) as lab:
+        play("pve.mobility.evacuate_node", lab, variables={"node": "pve1", "stay": "101", "maintenance": True})
+        said = play("pve.mobility.evacuate_node", lab, variables={"node": "pve1", "state": "returned"})
+        tasks = [row for node in CLUSTER["nodes"] for row in lab.api(f"/nodes/{node}/tasks")]
+    [started] = [row for row in tasks if (row["type"], row["id"]) == ("qmstart", "101")]
+    [failback] = [row for row in tasks if row["type"] == "qmigrate" and row["node"] != "pve1"]
+    assert started["node"] == "pve1" and started["endtime"] < failback["endtime"]
+    assert "1 guest migrated" in said, said.text

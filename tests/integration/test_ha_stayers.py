@@ -117,6 +117,8 @@ def test_ha_recovers_it_from_a_dead_node_as_after_a_plain_reboot(stayer, policy,
     assert works(lab, 100) is is_recovered
     assert ha_state(lab) == ("started" if is_recovered else "ignored")
     assert ("HA ignores 100" in job.error) is not is_recovered
+    assert bool(upgrade(lab, state="abandoned").error) is not is_recovered
+    assert ("onboot" in settings(lab)[2]) is not is_recovered
 
 
 def test_a_shutdown_by_its_owner_lasts():

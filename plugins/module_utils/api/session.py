@@ -12,14 +12,15 @@ from __future__ import annotations
 import contextlib
 import logging
 import math
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from dataclasses import replace
 from typing import Any, TypeVar
 
 from ..common.answer import response_data
 from ..model.network.kernel_network import KernelLink
 from .answer_summary import summarize_answer
-from .clock import Clock
+from .clock import Clock, ClockWithChore
 from .connection import Connection
 from .errors import ApiError, MaybeSent, MobilityError, NodeUnreachable, TransientError, Unsupported, error_from_answer
 from .shapes import describe_defect
@@ -123,6 +124,16 @@ class Session:
         other.written = self.written
         other.host_of = self.host_of
         return other
+
+    @contextmanager
+    def while_waiting(self, chore: Callable[[], None]) -> Iterator[None]:
+        """Do a chore whenever a wait inside the block is not over yet."""
+        clock = self.clock
+        self.clock = ClockWithChore(clock, chore)
+        try:
+            yield
+        finally:
+            self.clock = clock
 
     def rotate(self) -> None:
         """Switch to the next API host, for example because the current one sees the cluster badly."""

@@ -252,8 +252,10 @@ def _check_on_target(move: MoveFacts, storage: Storage, use: _StorageUse) -> Ite
     status = move.state.storage_on(storage.id, target.name)
     if status is not None and not status.active and target.online and use.used:
         needed = use.copied or move.mode is not Mode.OFFLINE
+        if_by_design = "" if storage.shared else ", or restrict it to the nodes that have it"
         yield INACTIVE.found(
             f"storage {storage.id} is not active on {target.name}, but {move.guest.label} needs it for {use.listed}",
+            INACTIVE.remedy + if_by_design,
             severity=Severity.BLOCK if needed else Severity.WARN,
             node=target.name,
             storage=storage.id,

@@ -5,7 +5,8 @@
   ansible.builtin.set_fact:
     drain_node_migrated: "{{ drain_node_moves | selectattr('state', 'in', ['moved', 'maintenance']) | map(attribute='vmid') | unique }}"
   vars:
-    drain_node_moves: "{{ drain_node_result.moves | default([]) + drain_node_switched.moves | default([]) }}"
+    drain_node_by_ha: "{{ drain_node_switched.moves | default([]) + drain_node_failbacks | default([]) }}"
+    drain_node_moves: "{{ drain_node_result.moves | default([]) + drain_node_by_ha }}"
 
 - name: Show how many guests have migrated
   ansible.builtin.debug:

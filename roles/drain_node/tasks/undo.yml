@@ -43,6 +43,7 @@
         take_over: "{{ drain_node_take_over }}"
         record: "{{ drain_node_record or omit }}"
         journal: "{{ drain_node_journal or omit }}"
+      register: drain_node_followed
       when: drain_node_leaving.to_return | default([]) != []
 
     - name: End maintenance mode, and wait for those guests
@@ -123,4 +124,5 @@
 
 - name: Add what maintenance mode has migrated
   ansible.builtin.include_tasks: count.yml
+  vars: {drain_node_failbacks: "{{ drain_node_followed.moves | default([]) }}"}
   when: drain_node_switched is not skipped and not ansible_check_mode

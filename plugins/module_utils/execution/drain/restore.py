@@ -27,7 +27,7 @@ from ...work.report import SILENT, Report, label_of
 from ..executor.arrivals import Arrivals
 from ..executor.ha_rules import enable_rules, rules_to_reenable, still_disabled_warnings
 from ..executor.journal import Journal
-from ..executor.maintenance import await_in_service
+from ..executor.maintenance import follow_end
 from ..executor.view import ClusterView
 from ..guest.changes import describe_changes, read_isos, undo_changes
 from ..guest.paused import resume_left_paused
@@ -64,17 +64,19 @@ def restore(session: Session, request: DrainRequest, report: Report = SILENT, *,
         return _require_all_started(work, result)
 
 
-def start_before_failback(session: Session, request: DrainRequest) -> bool:
-    """Start the guests that stayed on a node, while HA still brings others back. Return whether there are any.
+def start_before_failback(session: Session, request: DrainRequest, report: Report) -> dict[str, Any]:
+    """Start the guests that stayed on a node while HA brings others back, and return what HA has migrated.
 
     They stay in the record, so the return that follows checks and reports them.
     """
-    with DrainRecord(session, request) as work:
-        guests = [guest for guest in _owed_starts(work, read_resources(session)) if guest.node == work.subject]
-        if not guests or not await_in_service(session, work.subject):
-            return False
-        start_in_order(session, guests, work.require_lease(), work.proofs)
-        return True
+
+    def start() -> None:
+        with DrainRecord(session, request) as work:
+            owed = _owed_starts(work, read_resources(session))
+            if guests := [guest for guest in owed if guest.node == work.subject]:
+                start_in_order(session, guests, work.require_lease(), work.proofs)
+
+    return follow_end(session, request.node, report, start)
 
 
 def _require_all_started(work: DrainRecord, result: dict[str, Any]) -> dict[str, Any]:

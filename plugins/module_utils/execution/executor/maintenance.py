@@ -7,11 +7,12 @@ The request goes into a queue, and no answer says what becomes of it. That is re
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 from typing import Any
 
 from ...api.errors import (
+    ApiError,
     Conflict,
     MaybeSent,
     MobilityError,
@@ -108,11 +109,27 @@ def run(
     return _add_move_outcomes(session, request, result, moves, failure)
 
 
-def await_in_service(session: Session, node: str) -> bool:
-    """Wait until HA has noticed the end of maintenance mode, but not for its migrations. Return whether it has."""
-    until = session.clock.monotonic() + TAKING_BACK
-    what = f"{node} to leave maintenance mode"
-    return bool(wait(lambda: _read_maintenance(session, node).in_service, session.clock, until, POLL, what))
+def follow_end(session: Session, node: str, report: Report, once_in_service: Callable[[], object]) -> dict[str, Any]:
+    """Follow the end of maintenance mode that an earlier task has asked for, and return the result of :func:`run`.
+
+    :param once_in_service: a function to call as soon as HA leaves guests on the node, while it brings others back.
+    """
+    clock, due = session.clock, [once_in_service]
+
+    def is_heard() -> bool:
+        seen = _read_maintenance(session, node)
+        return not (seen.requested or seen.queued)
+
+    def chore() -> None:
+        with ignoring(ApiError):
+            if due and _read_maintenance(session, node).in_service:
+                due.pop()()
+
+    if wait(is_heard, clock, clock.monotonic() + HA_ACTS_S, POLL, "the HA manager"):
+        # The next task waits for as long as the user wants.
+        with session.while_waiting(chore), ignoring(TimedOut):
+            return run(session, MaintenanceRequest(node, active=False, asked_before=True), report=report)
+    return {"changed": False}
 
 
 def _give_up(session: Session, request: MaintenanceRequest, host: Host | None, moves: HaMoves, *, own: bool) -> str:

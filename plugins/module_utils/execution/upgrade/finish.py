@@ -230,6 +230,9 @@ def _release_or_advise(run: UpgradeRun, name: str) -> list[str]:
         return []
     with ignoring(MobilityError):
         ha_stayers.give_back(run, name)
+        if node.boot_options:
+            # HA may have recovered such a guest from the node.
+            service.restore_onboot(run, name)
     # Neither of these undo steps brings a guest to the node.
     if probe_node(run.task, name).booted_at:
         for undo in (service.restore_onboot, service.clear_noout):

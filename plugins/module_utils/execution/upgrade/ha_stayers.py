@@ -13,7 +13,6 @@ from contextlib import contextmanager
 from functools import partial
 
 from ...api import read
-from ...api.clock import ClockWithChore
 from ...api.errors import ApiError, TimedOut
 from ...common.ignoring import ignoring
 from ...common.quantity import format_short_list
@@ -169,11 +168,8 @@ def giving_back(run: UpgradeRun, names: Sequence[str], *, is_over: bool, after_s
             with ignoring(ApiError):
                 give_back(run, name, is_over=is_over)
 
-    run.session.clock = ClockWithChore(clock, chore)
-    try:
+    with run.session.while_waiting(chore):
         yield
-    finally:
-        run.session.clock = clock
 
 
 def give_all_back(run: UpgradeRun, name: str) -> None:

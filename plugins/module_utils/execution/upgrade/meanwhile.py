@@ -10,7 +10,6 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 
-from ...api.clock import ClockWithChore
 from ...api.errors import ApiError, Blocked
 from ...api.task_list import STOPS, cluster_tasks, guest_history
 from ...common.grouped import group_by_key
@@ -30,7 +29,6 @@ SHORT_WAIT_S = 120.0
 @contextmanager
 def guests_running_if_long(run: UpgradeRun) -> Iterator[None]:
     """Start the guests that were shut down, once the block has waited for ``SHORT_WAIT_S``."""
-    clock = run.session.clock
     starter = _Starter(run)
 
     def start_guests() -> None:
@@ -40,11 +38,8 @@ def guests_running_if_long(run: UpgradeRun) -> Iterator[None]:
             with ignoring(ApiError):
                 starter.start_what_can_run(name)
 
-    run.session.clock = ClockWithChore(clock, start_guests)
-    try:
+    with run.session.while_waiting(start_guests):
         yield
-    finally:
-        run.session.clock = clock
 
 
 class _Starter:
