@@ -166,3 +166,10 @@ def test_a_vm_that_ha_might_send_to_a_full_node_migrates_live_and_is_protected_d
     assert not upgrade(lab, before=look).error
     assert seen == [("pve3", "started")]
     assert hardware(lab)[101][:2] == ("pve1", True) and not tasks(lab, "qmshutdown", 101)
+
+
+def test_it_does_not_wait_behind_a_guest_with_order_0():
+    lab = start({100: WITH_DONGLE | {"onboot": 1, "startup": "order=0,up=200"}, 101: WITH_DONGLE | {"ha": True}})
+    assert not upgrade(lab).error
+    assert tasks(lab, "qmstart", 101)[-1]["starttime"] <= tasks(lab, "qmstart", 100)[-1]["starttime"]
+    assert lab.get("/nodes/pve1/qemu/100/config")["startup"] == "order=0,up=200"

@@ -36,7 +36,7 @@
       register: drain_node_leaving
       when: drain_node_own | selectattr('stopped') | list != []
 
-    - name: Start them while HA brings its other guests back
+    - name: Start the guests that stayed, while HA brings others back
       pve.mobility.drain_hooks:
         step: start
         node: "{{ drain_node_name }}"

@@ -114,16 +114,20 @@ def follow_end(session: Session, node: str, report: Report, once_in_service: Cal
 
     :param once_in_service: a function to call as soon as HA leaves guests on the node, while it brings others back.
     """
-    clock, due = session.clock, [once_in_service]
+    clock, polls_in_service = session.clock, 0
 
     def is_heard() -> bool:
         seen = _read_maintenance(session, node)
         return not (seen.requested or seen.queued)
 
     def chore() -> None:
+        nonlocal polls_in_service
         with ignoring(ApiError):
-            if due and _read_maintenance(session, node).in_service:
-                due.pop()()
+            if polls_in_service or _read_maintenance(session, node).in_service:
+                polls_in_service += 1
+            # By the second poll, the migrations are known, and so are judged however long the function takes.
+            if polls_in_service == 2:
+                once_in_service()
 
     if wait(is_heard, clock, clock.monotonic() + HA_ACTS_S, POLL, "the HA manager"):
         # The next task waits for as long as the user wants.

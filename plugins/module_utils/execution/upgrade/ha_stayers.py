@@ -8,6 +8,7 @@ In the state ``ignored``, a guest keeps running in maintenance mode, and is shut
 
 from __future__ import annotations
 
+import math
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
@@ -51,38 +52,40 @@ def take(run: UpgradeRun, name: str, leaving: Collection[int] = ()) -> None:
         return
     states = _read_states(run)
     state = collect_snapshot(run.session, SnapshotParts(_PARTS, Selector(vmids)))
-    stayers = [item for group in plan_shutdowns(state, running, 0) for item in group]
-    has_delays = any(item.startup.up_s for item in stayers)
+    managed = [guest for guest in running if states.get(guest.sid) == "started"]
+    node.ha_states |= {guest.sid: "started" for guest in managed}
+    node.recoverable |= {guest.vmid for guest in managed if _can_run_elsewhere(state, guest)}
+    groups = plan_shutdowns(state, [guest for guest in running if guest.vmid not in leaving], 0)
     changes = {}
-    for item in stayers:
-        guest = item.guest
-        if states.get(guest.sid) == "started":
-            node.ha_states[guest.sid] = "started"
-        if guest.sid not in node.ha_states:
-            continue
+    for guest, wanted in _options_for_boot([item for group in groups for item in group], node.ha_states):
         config = run.session.retry(partial(run.session.get, f"{guest.path}/config"))
-        wanted = {} if guest.vmid in leaving else _options_for_boot(item, has_delays=has_delays)
         changes[guest] = {key: value for key, value in wanted.items() if str(config.get(key)) != value}
         for key in changes[guest]:
             node.boot_options.setdefault(guest.sid, {}).setdefault(key, str(config.get(key, "")))
-        if _can_run_elsewhere(state, guest):
-            node.recoverable |= {guest.vmid}
     run.save()
     for guest, options in changes.items():
         set_guest_options(run, guest, options)
-        if states.get(guest.sid) == "started":
-            set_ha_state(run, guest.sid, "ignored")
-            until = "drained" if guest.vmid in leaving else "in service again"
-            run.say(guest.label, f"is ignored by HA until {name} is {until}", "yellow")
-    _await_dropped(run, list(changes))
+    for guest in managed:
+        set_ha_state(run, guest.sid, "ignored")
+        until = "drained" if guest.vmid in leaving else "in service again"
+        run.say(guest.label, f"is ignored by HA until {name} is {until}", "yellow")
+    _await_dropped(run, [guest for guest in running if guest.sid in node.ha_states])
 
 
-def _options_for_boot(item: Shutdown, *, has_delays: bool) -> dict[str, str]:
-    """Return the options with which the node starts a guest as HA would: behind no other guest's startup delay."""
-    options = {"onboot": "1"}
-    if has_delays and not item.servers:
-        options["startup"] = f"order=0,down={item.startup.down_s}" if item.startup.down_s else "order=0"
-    return options
+def _options_for_boot(stayers: Sequence[Shutdown], from_ha: Collection[str]) -> Iterator[tuple[Guest, dict[str, str]]]:
+    """Yield the options with which the node starts HA's guests as HA would: behind no other guest's startup delay."""
+    has_delays = any(item.startup.up_s for item in stayers)
+    others = [item for item in stayers if item.guest.sid not in from_ha]
+    first_place_is_taken = any(item.startup.order == 0 and item.startup.up_s for item in others)
+    for item in stayers:
+        startup = item.startup
+        down = f",down={startup.down_s}" if startup.down_s else ""
+        if item.guest.sid in from_ha:
+            goes_first = has_delays and not item.servers
+            yield item.guest, {"onboot": "1", "startup": f"order=0{down}"} if goes_first else {"onboot": "1"}
+        elif first_place_is_taken and len(others) < len(stayers) and startup.order < math.inf:
+            up = f",up={startup.up_s}" if startup.up_s else ""
+            yield item.guest, {"startup": f"order={startup.order + 1}{up}{down}"}
 
 
 def _can_run_elsewhere(state: ClusterState, guest: Guest) -> bool:
@@ -140,9 +143,13 @@ def _safe_state(run: UpgradeRun, name: str, guest: Guest, *, is_over: bool) -> s
         return "" if waits_for_node else if_recoverable
     guest = read.refreshed_guest(session, guest)
     is_owed = any(debt.vmid == guest.vmid for debt in run.lease.record.stopped)
-    if not guest.running and not is_owed and halted_by(session, guest, [guest.node]):
+    was_shut_down = not guest.running and halted_by(session, guest, [guest.node])
+    if was_shut_down and not is_owed:
         return "stopped"
-    if not is_over and guest.node == name:
+    if guest.type == "qemu" and guest.node != name and not (guest.running or was_shut_down):
+        # It has died of its migration.
+        return before
+    if not is_over and (guest.node == name or not node.maintenance):
         return ""
     if is_owed and not guest.running:
         # After a plain reboot too, HA tries other nodes for a guest that does not start.

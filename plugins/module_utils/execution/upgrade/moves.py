@@ -70,7 +70,8 @@ def drain_nodes(run: UpgradeRun, names: Sequence[str], plan: Plan | None) -> Non
         for step in (step for step in plan.steps if step.node in names):
             ha_stayers.take(run, step.node, [move.guest for move in plan.moves_of(step) if move.steered])
         try:
-            _drain(run, names, plan=as_one_step(plan, [step for step in plan.steps if step.node in names]))
+            with ha_stayers.giving_back(run, names, is_over=False):
+                _drain(run, names, plan=as_one_step(plan, [step for step in plan.steps if step.node in names]))
             return
         except TaskFailed as error:
             if error.details.get("casualties") or any(row.get("cancelled") for row in error.details.get("moves", ())):

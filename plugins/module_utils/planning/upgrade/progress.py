@@ -71,7 +71,7 @@ class NodeProgress:
     :ivar absence_s: the seconds for which the plan expects guests that stay on the node to be off.
     :ivar staying: the guests that run on after the drain, and go down with the node.
     :ivar ha_states: the state before of each of them that HA ignores meanwhile, by the ID of its HA resource.
-    :ivar boot_options: their ``onboot`` and ``startup`` before, as far as those were changed; empty if not set.
+    :ivar boot_options: the earlier ``onboot`` and ``startup`` of the guests changed for that; empty if not set.
     :ivar recoverable: those of them that would have their disks and devices on another node.
     """
 
