@@ -173,3 +173,13 @@ def test_it_does_not_wait_behind_a_guest_with_order_0():
     assert not upgrade(lab).error
     assert tasks(lab, "qmstart", 101)[-1]["starttime"] <= tasks(lab, "qmstart", 100)[-1]["starttime"]
     assert lab.get("/nodes/pve1/qemu/100/config")["startup"] == "order=0,up=200"
+
+
+def test_ha_restarts_such_a_vm_if_it_dies_of_its_migration():
+    nodes = {"pve1": {}, "pve2": {"memory": "16G"}, "pve3": {}}
+    guests = {101: MAIL | {"memory_used": "24G"}, 102: {"disk": "local-lvm:500G"}}
+    lab = start(guests, ha=PREFERRED, nodes=nodes)
+    lab.cluster.faults.add({"task": "qmigrate", "vmid": 101, "effect": "crash", "count": 1})
+    assert upgrade(lab).kind == "task_failed"
+    died_at = tasks(lab, "qmigrate", 101)[0]["endtime"]
+    assert tasks(lab, "qmstart", 101)[1]["starttime"] - died_at < 60
