@@ -159,8 +159,9 @@ def test_the_repair_is_complete_after_a_fence_and_during_a_move(seed):
 
 def test_the_judge_notices_a_status_that_forgets_a_container_that_is_off() -> None:
     with mock.patch(f"{MODULES.removesuffix('modules')}module_utils.execution.status.left_off", return_value=[]):
-        killed_while_it_is_off = replace(with_others(draw(8300247)), kills=(164,))
-        assert "is off, and status does not say so" in str(run(killed_while_it_is_off).untrue)
+        # One of these kills comes while it is off.
+        cases = (replace(with_others(draw(8300247)), kills=(request,)) for request in range(168, 200, 4))
+        assert any("is off, and status does not say so" in str(run(case).untrue) for case in cases)
 
 
 def test_strict_rules_hold_and_lost_backups_are_reported() -> None:

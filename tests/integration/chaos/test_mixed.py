@@ -8,6 +8,7 @@ from unittest import mock
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.guest import debts
+from ansible_collections.pve.mobility.plugins.module_utils.execution.power import recorded
 from tests.helpers.wire import scratch
 from tests.integration.chaos import drift_operator, mixed
 
@@ -23,7 +24,8 @@ def test_no_guest_loses_anything(seed):
     mixed.one(seed)
 
 
-def test_the_judge_sees_a_stranger_that_is_started():
+def test_the_judge_sees_a_stranger_that_is_started(monkeypatch):
+    monkeypatch.setattr(recorded, "stopped_by_owners", lambda *_given: set())
     play = calm()
     play.drain("pve1")
     mixed.world.delete_guest(play.lab, mixed.ERP)

@@ -299,6 +299,7 @@ harm:
   virtiofs-data: the VM serves and writes other files than its own
   source-too-old: the target builds other hardware, which only shows when the VM is paused for the switch
   container-device: the container is shut down and moved, and does not start where the device is missing
+  cpu-arch: a guest does not start on a node of another architecture
   cpu-host: the running VM loses instructions that it was told to have
   cpu-vendor: the same, for CPU types of one vendor; generic types only warn
   disk-cloudinit-running: a volume is deleted that the VM has open
