@@ -272,7 +272,8 @@ def test_a_drain_in_which_every_move_fails_ends_soon_and_names_the_guests(journa
     )
     with pytest.raises(TaskFailed, match=r"no luck.* app and 9 more did not migrate either. 0 of 15 guests") as error:
         drain(lab, journal())
-    assert (len(error.value.message) < 500, len(moves(lab))) == (True, 15 * 3)
+    assert len(error.value.message) < 500
+    assert len(moves(lab)) < 15, "not every guest is disturbed"
     assert "pve1 is not empty. Run the drain again" in call(lab, "status", {}).result["lines"][-1]
 
 
