@@ -11,7 +11,6 @@ import signal
 import subprocess
 import sys
 from pathlib import Path
-from unittest import mock
 
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal import printer
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.printer import Terminal, sentence
@@ -95,8 +94,7 @@ def test_an_interruption_names_the_guests_that_stay_off() -> None:
     def look() -> None:
         said.append(sentence([], {vmid for vmids in terminal.off.values() for vmid in vmids}))
 
-    with mock.patch.object(drift_case, "SILENT", terminal):
-        drift_case.run(lab, "drain", node="pve1", pinned="stop", step=look)
-        assert "stay" not in said[0] and "The guest 120 stays shut down." in said[-1]
-        drift_case.run(lab, "drain", node="pve1", state="returned", step=look)
+    drift_case.run(lab, "drain", node="pve1", pinned="stop", step=look, report=terminal)
+    assert "stay" not in said[0] and "The guest 120 stays shut down." in said[-1]
+    drift_case.run(lab, "drain", node="pve1", state="returned", step=look, report=terminal)
     assert "stay" not in said[-1]
