@@ -141,4 +141,4 @@ def test_a_move_reads_of_other_nodes_and_guests_only_what_it_needs() -> None:
     with reading(session):
         run(session, request, check=True)
     assert not [path for path in asked if path.startswith("/nodes/pve3")]
-    assert len(asked) < 40
+    assert len(asked) < 45, "with the earlier migrations, which check mode reads for its estimate"
