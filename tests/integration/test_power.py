@@ -131,8 +131,7 @@ def test_a_backup_that_begins_during_the_boot_does_not_meet_a_shutdown(command):
     after(lab, 50, lambda: hold(lab, 100, "vzdump", "100", "backup", 300))
     run(lab, command)
     lab.advance(400)
-    # Unlike the others, migrate refuses a locked guest instead of waiting.
-    assert [row["status"] for row in tasks(lab, "qmshutdown", 100)] == ([] if command == "migrate" else ["OK"])
+    assert [row["status"] for row in tasks(lab, "qmshutdown", 100)] == ["OK"]
     assert lab.get("/cluster/resources", {"type": "vm"})[0]["hastate"] != "error"
 
 

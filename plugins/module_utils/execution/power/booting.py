@@ -42,9 +42,9 @@ def why_not_ready(session: Session, guests: Iterable[Guest]) -> str:
     """Return a clause about a guest that cannot be shut down yet; empty if all can."""
     for power in (read_power(session, guest) for guest in guests):
         guest = power.guest
-        if not guest.running or power.is_going_down:
+        if not guest.running:
             continue
-        if guest.lock:
+        if guest.lock and not power.is_going_down:
             return f"{guest.label} is locked ({guest.lock})"
         is_young = guest.type == "qemu" and _age_s(session, power) < BOOTING_S
         if is_young and not (power.has_agent and agent_answers(session, guest)):
