@@ -84,8 +84,18 @@ def test_a_storage_is_drained(lab, style):
 
 
 @STYLES
-@pytest.mark.parametrize(("path", "disks"), [("qemu/101", ["scsi0", "scsi1"]), ("lxc/200", ["rootfs"])])
-def test_disks_are_moved(lab, style, path, disks):
+def test_a_disk_move_with_a_shutdown_ends_the_loop_at_once(lab, style):
+    options = DISKS | {"guest": "200", "allow_stop": True, "bwlimit": "100M", **style}
+    result = call(lab, "move_disk", options).result
+    assert "follow" not in result
+    assert (result["changed"], [row["disk"] for row in result["moves"]]) == (True, ["rootfs"])
+    assert lab.get("/nodes/pve1/lxc/200/config")["rootfs"].startswith("ceph:")
+    assert lab.get("/nodes/pve1/lxc/200/status/current")["status"] == "running"
+
+
+@STYLES
+def test_disks_are_moved(lab, style):
+    path, disks = "qemu/101", ["scsi0", "scsi1"]
     options = DISKS | {"guest": path[-3:], "allow_stop": True, "bwlimit": "100M", **style}
     first, last = in_short_calls(lab, "move_disk", options)
     progress = first["progress"]
