@@ -130,7 +130,8 @@ def blame_fault(why: TargetRefusals, nodes: Sequence[Node], judge: Callable[[Nod
     :param judge: returns what blocks the guests on a node, for each way in which they may leave.
     """
     needs_another_node = not why.room and HA_CHOICE not in why.ids
-    for node in nodes:
+    # What keeps the guests from a node in service says more than that another one is out of service.
+    for node in sorted(nodes, key=lambda node: not node.takes_guests):
         known = why.reasons.get(node.name, ())
         is_suspect = any(map(_is_fault, known)) if node.takes_guests else needs_another_node
         if not is_suspect:
