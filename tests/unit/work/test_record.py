@@ -232,14 +232,14 @@ def packed(**values):
         packed(step="\x1b[2J"),
         packed(since=10**30),
         packed(data={"big": "x" * 3_000_000}),
-        "[format 7] anything",
+        "[format 99] anything",
     ],
     ids=range(9),
 )
 def test_an_unreadable_record_is_kept_until_it_is_discarded(lab, text):
     records(lab).acquire("upgrade").release(stopped=DEBT)
     edit(lab, text)
-    with pytest.raises(Unsupported if "format 7" in text else Conflict, match=r"cannot be read.*state=abandoned"):
+    with pytest.raises(Unsupported if "format 99" in text else Conflict, match=r"cannot be read.*state=abandoned"):
         records(lab).acquire("upgrade", take_over=True)
     records(lab).acquire("upgrade", take_over=True, discard=True).release()
     assert (nested(lab), records(lab).all()) == ([], [])
