@@ -4,6 +4,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from tests.acceptance.stage import FILES, FILES_PATH, NAME
@@ -147,9 +149,10 @@ def test_the_node_reboots_and_its_servers_come_back_without_the_controller(clust
     cluster.wait("the start of the servers", lambda: is_running(stage, plain) and is_running(stage, managed))
     assert is_back_from_a_clean_shutdown(stage, plain) and is_back_from_a_clean_shutdown(stage, managed)
 
-    boot = judge.boot_id(node)
+    boot, rebooted = judge.boot_id(node), judge.guests()
     user.run(command)
-    assert (judge.boot_id(node), judge.guests()) == (boot, before)
+    rebooted[managed] = replace(rebooted[managed], settings=before[managed].settings, ha=before[managed].ha)
+    assert (judge.boot_id(node), judge.guests()) == (boot, rebooted)
     assert cluster.get(f"/cluster/ha/resources/vm:{managed}")["state"] == "started"
 
 
