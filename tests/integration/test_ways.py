@@ -209,7 +209,9 @@ def test_guests_stop_and_start_in_their_order(ha):
     media = WITH_DONGLE | {"startup": "order=2", "shutdown": "40s", "ha": ha}
     lab = start({101: media, 102: WITH_DONGLE | {"shutdown": "9s"}, 150: WITH_DONGLE | {"startup": "order=1,up=120"}})
     succeeds(lab, "drain", node="pve1", pinned="stop")
-    last, middle, first = (tasks(lab, "qmshutdown", vmid)[0] for vmid in (150, 101, 102))
+    # As in a reboot of the node, an HA-managed guest shuts down last.
+    order = (102, 150, 101) if ha else (102, 101, 150)
+    first, middle, last = (tasks(lab, "qmshutdown", vmid)[0] for vmid in order)
     assert first["endtime"] <= middle["starttime"] and middle["endtime"] <= last["starttime"]
     succeeds(lab, "drain", **RETURN)
     first, middle, last = (tasks(lab, "qmstart", vmid)[-1]["starttime"] for vmid in (150, 101, 102))
