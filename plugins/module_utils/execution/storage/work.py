@@ -53,7 +53,7 @@ class DiskWork:
         by one, ``undo`` new storage IDs after a failure, ``start`` the guest again, ``over``.
     :ivar foreign: UPID of a task that locks the configuration of the guest, and does not say what it moves.
     :ivar restart: whether the guest was running, and is started again at the end.
-    :ivar is_stopping: whether its shutdown has begun, perhaps in an interrupted run.
+    :ivar is_stopping: whether its shutdown has started, perhaps in an interrupted run.
     :ivar was_started: whether the guest was off when its start was due.
     :ivar most_moves: the number of moved disks from which no further copy starts, once the time is up.
     :ivar trouble: a failure to report when the guest is running again.
