@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from decimal import Decimal
 from typing import Any
 
 _SIZE = re.compile(r"^(\d{1,30}(?:[.,]\d+)?) ?([KMGTPE]?)(?:i?B)?(?:/s)?$", re.IGNORECASE | re.ASCII)
@@ -28,14 +29,14 @@ def parse_properties(text: str, default: str = "") -> dict[str, str]:
     return found
 
 
-def parse_size(text: str | None) -> int | None:
+def parse_size(text: str | None, kilo: int = 1024) -> int | None:
     """Parse ``32G``, ``1.5 TiB`` or ``100MB/s`` into bytes; return None if it is missing or invalid."""
     match = _SIZE.match((text or "").strip())
     if match is None:
         return None
-    number = float(match[1].replace(",", "."))
+    number = Decimal(match[1].replace(",", "."))
     exponent = " KMGTPE".index(match[2].upper() or " ")
-    return int(number * 1024**exponent)
+    return int(number * kilo**exponent)
 
 
 def parse_bool(value: Any, default: bool = False) -> bool:

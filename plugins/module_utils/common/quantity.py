@@ -90,7 +90,7 @@ def parse_rate_kib(value: Any) -> float:
 
     :raises ValueError: the value is not a rate, or is ambiguous. The message is a sentence for the user.
     """
-    return _parse_rate(value, 2**10, "KiB/s")
+    return _parse_rate(value, 2**10, "KiB/s", kilo=1024)
 
 
 def parse_rate_mb(value: Any) -> float:
@@ -98,7 +98,7 @@ def parse_rate_mb(value: Any) -> float:
 
     :raises ValueError: the value is not a rate, or is ambiguous. The message is a sentence for the user.
     """
-    return _parse_rate(value, 2**20, "MB/s")
+    return _parse_rate(value, 10**6, "MB/s", kilo=1000)
 
 
 def require_unambiguous(value: Any) -> str:
@@ -114,17 +114,17 @@ def require_unambiguous(value: Any) -> str:
     return text
 
 
-def _parse_rate(value: Any, unit: int, name: str) -> float:
+def _parse_rate(value: Any, unit: int, name: str, *, kilo: int) -> float:
     """Parse a rate in bytes or bits into multiples of ``unit`` bytes a second."""
     text = require_unambiguous(value)
     if bits := _BITS.fullmatch(text):
         rate = float(bits[1].replace(",", ".")) * 1000 ** " kmg".index(bits[2].lower()) / 8
         # A tiny rate must not be rounded to 0, which means no limit.
-        kib = max(rate / 1024, 1) if rate else 0
-        text = f"{kib:.0f}K"
+        kilobytes = max(rate / kilo, 1) if rate else 0
+        text = f"{kilobytes:.0f}K"
     elif re.search(r"[KMGT]b(?:/s)?$", text):
         raise ValueError(f"{text} is ambiguous: write MB/s for bytes, or Mbit/s for bits.")
-    found = parse_size(text) if text[-1:].isalpha() else None
+    found = parse_size(text, 1024 if "i" in text.lower() else kilo) if text[-1:].isalpha() else None
     return _parse_number(text if found is None else found / unit, f"a rate: give {name}, or for example 100M")
 
 
