@@ -5,33 +5,17 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
 
 from ..model.cluster.resources import Guest
-from ..model.moves.disk_move import MIB, DiskMove
+from ..model.moves.disk_move import MIB, DiskMove, StoragePlace
 from ..model.moves.move import MoveFacts
 from ..model.storage.disk import Disk, DiskKind
 from ..model.storage.storage_types import storage_type
+from ..model.storage.storages import Storage
 from .finding import Finding, Kind, Severity
 
 SIZE = Kind("disk-size-unaligned", Severity.BLOCK)
 _WHILE_OFF = "move it while the VM is off"
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class MirroredDisk:
-    """A disk of a running VM that is copied to a new raw volume.
-
-    :ivar listed: the size of the disk in bytes according to its storage; None if only the configuration tells it.
-    :ivar source_type: the type of the storage that the disk is on; empty if that is unknown.
-    """
-
-    guest: Guest
-    disk: Disk
-    listed: int | None
-    source_type: str
-    target: str
-    target_type: str
 
 
 def check_sizes_for_move(move: MoveFacts) -> Iterator[Finding]:
@@ -46,30 +30,17 @@ def check_sizes_for_move(move: MoveFacts) -> Iterator[Finding]:
         if target.chained and volume.disk.format != "raw":
             # It becomes qcow2, whose size is independent of the volume below it.
             continue
-        mirrored = MirroredDisk(
-            guest=move.guest,
-            disk=volume.disk,
-            listed=config.listed_sizes.get(volume.disk.key),
-            source_type=source.type,
-            target=target.id,
-            target_type=target.type,
-        )
-        yield from _check_size_rounding(mirrored, "")
+        listed = config.listed_sizes.get(volume.disk.key)
+        yield from _check_size_rounding(move.guest, volume.disk, listed, source.type, target)
 
 
 def check_size_for_disk_move(move: DiskMove) -> Iterator[Finding]:
     """Report a disk that cannot move to a storage live, because that rounds up or pads its size."""
     if not move.running or move.guest.type != "qemu" or move.format != "raw":
         return
-    mirrored = MirroredDisk(
-        guest=move.guest,
-        disk=move.disk,
-        listed=move.volume.size if move.volume is not None else None,
-        source_type=move.source.type if move.source is not None else "",
-        target=move.target.id,
-        target_type=move.target.type,
-    )
-    yield from _check_size_rounding(mirrored, f"{_WHILE_OFF}, or ")
+    listed = move.volume.size if move.volume is not None else None
+    source_type = move.source.type if move.source is not None else ""
+    yield from _check_size_rounding(move.guest, move.disk, listed, source_type, move.target, f"{_WHILE_OFF}, or ")
     place = move.target
     if move.disk.kind is DiskKind.DISK and place.can.pads and place.layout.get("exactsize", "").lower() != "yes":
         yield SIZE.found(
@@ -82,20 +53,24 @@ def check_size_for_disk_move(move: DiskMove) -> Iterator[Finding]:
         )
 
 
-def _check_size_rounding(mirrored: MirroredDisk, alternative: str) -> Iterator[Finding]:
+def _check_size_rounding(
+    guest: Guest, disk: Disk, listed: int | None, source_type: str, target: Storage | StoragePlace, other_way: str = ""
+) -> Iterator[Finding]:
     """Report a mirrored disk whose size is not a multiple of the target's allocation unit.
 
     A failed mirror leaves the VM running, so only a certain failure blocks.
+
+    :param listed: the size of the disk in bytes according to its storage; None if only the configuration tells it.
+    :param source_type: the type of the storage that the disk is on; empty if that is unknown.
     """
-    guest, disk = mirrored.guest, mirrored.disk
-    size = mirrored.listed or disk.size or 0
-    unit = storage_type(mirrored.target_type).rounds_to
+    size = listed or disk.size or 0
+    unit = target.can.rounds_to
     if disk.kind is not DiskKind.DISK or size % unit == 0:
         return
-    if mirrored.source_type == mirrored.target_type and unit > MIB and disk.format == "raw":
+    if source_type == target.type and unit > MIB and disk.format == "raw":
         # The disk itself shows that the volume groups here have smaller extents.
         return
-    if not mirrored.listed:
+    if not listed:
         unless = ", unless the size in its configuration is out of date"
     elif size % MIB == 0:
         unless = ", unless that volume group has smaller extents"
@@ -105,12 +80,12 @@ def _check_size_rounding(mirrored: MirroredDisk, alternative: str) -> Iterator[F
     exact = f"{size // 1024} KiB" if size % 1024 == 0 else f"{size} bytes"
     enlarge = f"enlarge the disk on the node of the VM: qm disk resize {guest.vmid} {disk.key} {rounded // MIB}M"
     yield SIZE.found(
-        f"{disk.key} of {guest.label} has {exact}, which {mirrored.target} ({mirrored.target_type}) rounds up to a"
+        f"{disk.key} of {guest.label} has {exact}, which {target.id} ({target.type}) rounds up to a"
         f" multiple of {unit // MIB} MiB, so a live copy fails on the different sizes{unless}",
         # An enlarged disk would be padded again.
-        _WHILE_OFF if storage_type(mirrored.source_type).pads else f"{alternative}{enlarge}",
+        _WHILE_OFF if storage_type(source_type).pads else f"{other_way}{enlarge}",
         severity=Severity.WARN if unless else None,
-        storage=mirrored.target,
+        storage=target.id,
         key=disk.key,
         size=size,
         rounded=rounded,

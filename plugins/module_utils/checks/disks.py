@@ -15,7 +15,7 @@ from ..model.replication.replica_failure import load_key_command
 from ..model.software.release import format_version
 from ..model.storage.disk import DiskKind, is_foreign, owner_of, volume_name
 from ..model.storage.storage_types import ZFS
-from ..model.storage.storages import DISK_CONTENT, accepted_disk_content
+from ..model.storage.storages import DISK_CONTENT, StorageStatus, accepted_disk_content
 from ..model.zfs.zfs_space import SpaceNeed
 from . import disk_size, formats, receiving_pool, snapshot_support, sources, thin_pools, zfs
 from .devices import TPM_ADDRESS_SINCE
@@ -501,5 +501,8 @@ def check_target_pool(moves: Sequence[DiskMove]) -> Iterator[Finding]:
             yield key_not_loaded_finding(place.id, guest.node, root)
         keys = ", ".join(move.disk.key for move in copied)
         what = f"the move of {keys} of {guest.label}"
-        target = receiving_pool.ReceivingPool.of_place(place, guest.node)
-        yield from receiving_pool.judge_pool(target, SpaceNeed.total(move.needs for move in copied), what)
+        status = StorageStatus(
+            place.id, guest.node, total=place.total, avail=place.avail, health=place.health, metadata=place.metadata
+        )
+        need = SpaceNeed.total(move.needs for move in copied)
+        yield from receiving_pool.judge_pool(status, place.thin_pool, need, what)

@@ -23,7 +23,7 @@ from ..model.zfs.zfs_facts import ZfsFacts
 from ..model.zfs.zfs_space import SpaceNeed
 from .encryption import check_replica_encrypted_send, check_replica_encryption
 from .finding import Finding, Kind, Severity, finding
-from .receiving_pool import check_pool_for_new_replica
+from .receiving_pool import judge_pool, thin_pool_of
 from .replication import (
     check_drill_guests,
     check_job_health,
@@ -238,9 +238,11 @@ def check_receiving_pools(
         it.
     """
     for name in sorted({str(disk.storage) for disk in replicated_disks(state, guest.vmid)}):
-        if (storage := state.storage(name)) is not None:
+        status, storage = state.storage_on(name, target), state.storage(name)
+        if storage is not None and status is not None and status.active:
             need = taken.get((target, (storage.where or name).partition("/")[0]), SpaceNeed())
-            yield from check_pool_for_new_replica(state, guest, target, name, need)
+            for found in judge_pool(status, thin_pool_of(storage), need, f"the first copy of {guest.label}"):
+                yield replace(found, guest=guest.vmid)
 
 
 def check_unsupported_disks(state: ClusterState, guest: Guest) -> Iterator[Finding]:

@@ -14,11 +14,12 @@ from ..model.cluster.resources import Guest
 from ..model.moves.move import MoveFacts
 from ..model.moves.volume_transfer import Route, VolumeTransfer, volume_transfers
 from ..model.storage.storage_types import ZFS
+from ..model.storage.storages import StorageStatus
 from ..model.verdicts.replica import dataset_of
 from ..model.zfs.zfs_space import MOST_PER_BYTE, Shortage, SpaceNeed, snapshot_space
 from . import receiving_pool
 from .finding import Finding, Kind, Severity
-from .receiving_pool import ReceivingPool, judge_pool, usable_bytes
+from .receiving_pool import judge_pool, thin_pool_of, usable_bytes
 from .thin_pools import refusing_unproven_copy
 
 SPACE = Kind(
@@ -54,8 +55,8 @@ def check_move_space(move: MoveFacts) -> Iterator[Finding]:
     route = Route(move.state, move.guest.node, move.target.name, live=move.live)
     yield from check_snapshot_space(route, move.guest, move.volumes)
     for name, need in needs_by_storage(route, move.volumes).items():
-        pool = ReceivingPool.of_state(move.state, name, move.target.name)
-        if pool is None:
+        pool = move.state.storage_on(name, move.target.name)
+        if pool is None or not pool.active:
             continue
         together = need.space
         if need.space.most:
@@ -63,14 +64,14 @@ def check_move_space(move: MoveFacts) -> Iterator[Finding]:
             together += _space_needed_by_others(move, name, usable - need.space.most)
         shortages = list(_check_shortages(move, pool, need, together))
         yield from shortages
-        for found in judge_pool(
-            pool, together, f"the migration of {move.guest.label}", move.thresholds.storage_headroom
-        ):
+        thin_pool = thin_pool_of(move.state.storage(name))
+        what = f"the migration of {move.guest.label}"
+        for found in judge_pool(pool, thin_pool, together, what, move.thresholds.storage_headroom):
             if not shortages or found.id != HEADROOM.id:
                 yield found
 
 
-def _check_shortages(move: MoveFacts, pool: ReceivingPool, need: StorageNeed, together: SpaceNeed) -> Iterator[Finding]:
+def _check_shortages(move: MoveFacts, pool: StorageStatus, need: StorageNeed, together: SpaceNeed) -> Iterator[Finding]:
     """Report that a target storage is too small for the guest, alone or with the others that arrive.
 
     :param together: the sum of ``need`` and the needs of the other guests that the same work brings.
@@ -95,7 +96,7 @@ def _check_shortages(move: MoveFacts, pool: ReceivingPool, need: StorageNeed, to
         yield _shortage_finding(move, pool, need, with_others, others)
 
 
-def _shortage_finding(move: MoveFacts, pool: ReceivingPool, need: StorageNeed, short: Shortage, others: str) -> Finding:
+def _shortage_finding(move: MoveFacts, pool: StorageStatus, need: StorageNeed, short: Shortage, others: str) -> Finding:
     """Return the finding for a target storage that is too small.
 
     :param others: words about other guests that count too; empty if there are none.
@@ -112,7 +113,7 @@ def _shortage_finding(move: MoveFacts, pool: ReceivingPool, need: StorageNeed, s
         keys=need.keys,
     )
     # A restart is what we offer and choose if a live migration is refused, so it must not be the riskier way.
-    needs_proof = pool.thin_pool is not None or move.restarts_vm
+    needs_proof = thin_pool_of(move.state.storage(name)) is not None or move.restarts_vm
     return refusing_unproven_copy(found) if needs_proof and not short.certain else found
 
 

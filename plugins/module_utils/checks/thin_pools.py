@@ -19,7 +19,7 @@ NEARLY_FULL_METADATA = 90
 
 
 def judge_metadata(storage: str, node: str, pool: str, metadata: ThinMetadata, growth: float) -> Iterator[Finding]:
-    """Report a thin pool that receives data, and whose metadata is full or may become so.
+    """Report a thin pool that receives data, and whose metadata is full or may become so. The remedy doubles it.
 
     :param growth: the factor by which the data of the pool grows; 1 if that says nothing about its metadata.
     """
@@ -29,9 +29,10 @@ def judge_metadata(storage: str, node: str, pool: str, metadata: ThinMetadata, g
         outlook = "and more data may fill it, which stops the guests there"
     else:
         return
+    size_mib = max(4, metadata.size // 2**20)
     yield METADATA.found(
         f"the metadata of storage {storage} on {node} is {metadata.per_cent} per cent full, {outlook}",
-        _enlarge_metadata(node, pool, metadata),
+        f"enlarge the metadata on {node}: lvextend --poolmetadatasize +{size_mib}M {shlex.quote(pool)}",
         severity=None if metadata.refuses_volumes else Severity.WARN,
         node=node,
         storage=storage,
@@ -62,15 +63,12 @@ def check_thin_pools(scope: Scope) -> Iterator[Finding]:
             continue
         where = f"storage {storage.id} on {status.node}"
         metadata = status.metadata
-        if metadata is not None and (metadata.refuses_volumes or metadata.per_cent >= NEARLY_FULL_METADATA):
-            yield FULL.found(
-                f"the metadata of {where} is {metadata.per_cent} per cent full, and its guests stop when it is used up",
-                _enlarge_metadata(status.node, storage.where or "", metadata),
-                node=status.node,
-                storage=storage.id,
-                metadata_used=metadata.used,
-                metadata_size=metadata.size,
+        if metadata is not None:
+            text = (
+                f"the metadata of {where} is {metadata.per_cent} per cent full, and its guests stop when it is used up"
             )
+            for found in judge_metadata(storage.id, status.node, storage.where or "", metadata, growth=1.0):
+                yield replace(found, id=FULL.id, severity=FULL.severity, message=text)
         if 100 * status.avail < status.total * scope.thresholds.storage_headroom:
             yield FULL.found(
                 f"{where} is {100 * status.used // status.total} per cent full, and its guests stop when it is used up",
@@ -80,9 +78,3 @@ def check_thin_pools(scope: Scope) -> Iterator[Finding]:
                 free=status.avail,
                 total=status.total,
             )
-
-
-def _enlarge_metadata(node: str, pool: str, metadata: ThinMetadata) -> str:
-    """Return the remedy, which doubles the metadata."""
-    mib = max(4, metadata.size // 2**20)
-    return f"enlarge the metadata on {node}: lvextend --poolmetadatasize +{mib}M {shlex.quote(pool)}"
