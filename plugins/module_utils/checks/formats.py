@@ -128,16 +128,23 @@ def _can_copy_format(move: MoveFacts, volume: VolumeTransfer, source: Storage, t
     form = volume.disk.format or "raw"
     config = move.config
     has_snapshots = config is not None and bool(config.snapshots_of(volume.disk))
-    if source.can.own_stream or target.can.own_stream:
-        return source.type == target.type
     if source.type != target.type and form not in target.can.formats:
         return False
-    if form in ("qcow2", "vmdk"):
-        return source.can.files and target.can.files
-    if has_snapshots and source.can.snapshots_travel:
+    if has_snapshots and source.can.snapshots_travel and form not in ("qcow2", "vmdk"):
         # Snapshots that other types could not send at all are reported as such.
         return target.type == source.type
-    return form != "subvol" or target.can.files
+    return can_stream(form, source, target)
+
+
+def can_stream(form: str | None, source: Storage, target: Storage) -> bool:
+    """Return whether the source exports a volume of this format in a way that the target imports, or may import."""
+    if source.can.own_stream or target.can.own_stream:
+        return source.type == target.type
+    if form == "raw":
+        return source.can.exports_raw and (target.can.imports_raw or not target.can.built_in)
+    if form == "subvol":
+        return "subvol" in source.can.formats & target.can.formats
+    return source.can.files and target.can.files
 
 
 def check_thin_provisioning(move: MoveFacts) -> Iterator[Finding]:

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 
 from ..common.propstring import parse_bool, parse_list, parse_properties
 from ..common.quantity import format_short_list
+from ..model.cluster.mapping import MAPPING_KINDS
 from ..model.moves.remote import ClusterFacts, Departure
 from ..model.moves.volume_transfer import VolumeTransfer
 from ..model.software.backports import CERTIFICATES_2023K, CERTIFICATES_2023W, Threshold
@@ -18,7 +19,7 @@ from ..model.storage.disk import CT_KEYS, VM_KEYS, Disk, DiskKind
 from ..model.storage.storages import DISK_CONTENT, Storage, accepted_disk_content, may_be_same_volume
 from . import blocking, formats, media, network, releases, storage
 from .finding import Finding, Kind, Severity
-from .remote_access import MAPPING_KINDS, PRIVILEGE, ROOT_ONLY, check_remote_privileges, check_root_only_settings
+from .remote_access import PRIVILEGE, ROOT_ONLY, check_remote_privileges, check_root_only_settings
 
 TAKEN = Kind("remote-vmid-taken", Severity.BLOCK)
 TWIN = Kind("remote-twin", Severity.BLOCK)
@@ -291,7 +292,7 @@ def _check_target_storages(
                         "if the migration fails, the guest stays where it is; a running VM's disks need no such copy",
                         severity=Severity.WARN,
                     )
-                elif not _can_stream_disk(disk, origin, usable[new]):
+                elif not formats.can_stream(disk.format, origin, usable[new]):
                     yield formats.FORMAT.found(
                         f"{disk.key} of {guest.label} is on {old} ({origin.type}) as {disk.format}, which cannot be"
                         f" copied offline to {new} ({usable[new].type})",
@@ -304,14 +305,3 @@ def _format_remedy(disk: Disk, source: Storage, mirrors: bool) -> str | None:
     if disk.format == "qcow2" and not source.can.files:
         return "migrate the VM while it is running, or move the disk to a storage with files first"
     return None if mirrors else "map the storage to one of the same type, or move the disk first"
-
-
-def _can_stream_disk(disk: Disk, source: Storage, target: Storage) -> bool:
-    """Return whether the source exports a format that the target imports."""
-    if source.can.own_stream or target.can.own_stream:
-        return source.type == target.type
-    if disk.format == "raw":
-        return source.can.exports_raw and target.can.imports_raw
-    if disk.format == "subvol":
-        return "subvol" in source.can.formats & target.can.formats
-    return source.can.files and target.can.files

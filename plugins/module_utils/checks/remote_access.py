@@ -8,6 +8,7 @@ from collections.abc import Iterator
 
 from ..common.propstring import parse_list, parse_properties
 from ..common.quantity import format_short_list
+from ..model.cluster.mapping import MAPPING_KINDS
 from ..model.moves.remote import ClusterFacts, Departure
 from ..model.network.interfaces import parse_ranges
 from ..model.software.backports import CPU_MODEL_PRIVILEGE
@@ -44,7 +45,6 @@ _CT_KEYS = {
 _OF_VM = {key: f"VM.{name}" for name, keys in _VM_KEYS.items() for key in keys.split()}
 _OF_CT = {key: f"VM.{name}" for name, keys in _CT_KEYS.items() for key in keys.split()}
 _UNCHECKED = frozenset({"cloudinit", "digest", "lock", "lxc", "meta", "parent", "vmgenid"})
-MAPPING_KINDS = {"hostpci": "pci", "usb": "usb", "virtiofs": "dir"}
 
 
 def check_root_only_settings(departure: Departure) -> Iterator[Finding]:

@@ -24,6 +24,8 @@ KINDS = {
     "sparse": Storage("sparse", "zfspool", DISKS, where="pool3", sparse=True),
     "thin": Storage("thin", "lvmthin", DISKS, where="pve/data"),
     "vg": Storage("vg", "lvm", DISKS, where="vg0"),
+    "san": Storage("san", "zfs", frozenset({"images"}), shared=True, where="pool4"),
+    "luns": Storage("luns", "iscsi", frozenset({"images"}), shared=True),
     "gluster": Storage("gluster", "other", DISKS),
 }
 NAMES = {"raw": "104/vm-104-disk-0.raw", "qcow2": "104/vm-104-disk-0.qcow2"}
@@ -75,6 +77,9 @@ FIXTURES = [
         ("dir", "ceph", "raw", True),
         ("thin", "dir", "raw", True),
         ("thin", "zfs", "raw", False),
+        ("thin", "san", "raw", False),
+        ("dir", "luns", "raw", False),
+        ("thin", "gluster", "raw", True),
         ("dir", "nfs", "qcow2", True),
         ("dir", "btrfs", "qcow2", False),
         ("btrfs", "dir", "raw", True),
