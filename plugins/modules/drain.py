@@ -426,13 +426,9 @@ SPEC = spec(
 
 @short_calls("node")
 def work(call: Call) -> dict[str, Any]:
-    params = call.params
-    request = from_options(params)
-    if params["state"] == "drained":
-        result = drain(call.session, request, call.report, check=call.check)
-        return result | {"guests": planned_guest_rows(call.session, result)}
-    settle = {"restored": restore, "returned": bring_back, "abandoned": abandon}[params["state"]]
-    result = settle(call.session, request, call.report, check=call.check)
+    by_state = {"drained": drain, "restored": restore, "returned": bring_back, "abandoned": abandon}
+    reach_state = by_state[call.params["state"]]
+    result = reach_state(call.session, from_options(call.params), call.report, check=call.check)
     return result | {"guests": planned_guest_rows(call.session, result)}
 
 

@@ -57,10 +57,6 @@ class MirrorTrend:
     is_hopeless: bool = False
     was_ready: bool = False
 
-    @classmethod
-    def starting_with(cls, sample: MirrorSample) -> MirrorTrend:
-        return cls(first=sample, last_gain=sample, last_review=sample, latest=sample)
-
     def judge_from_now(self) -> None:
         """Forget that the mirror has lagged, because it has more of the link from now on."""
         self.last_gain, self.is_hopeless = self.latest, False

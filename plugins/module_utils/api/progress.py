@@ -224,7 +224,7 @@ class Progress:
                     trend.judge_from_now()
             self.mirrors[drive].add(sample)
         else:
-            self.mirrors[drive] = MirrorTrend.starting_with(sample)
+            self.mirrors[drive] = MirrorTrend(first=sample, last_gain=sample, last_review=sample, latest=sample)
         if seconds:
             # All disks are copied at the same time, so the newest line has the time for all of them.
             self.rate = self.done / seconds

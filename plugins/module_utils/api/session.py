@@ -63,8 +63,8 @@ class Session:
         self.host_of: Callable[[Session, str], Any] | None = None
         """A function that returns the shell of a node; None if the task has no inventory."""
         self.encryption: dict[str, dict[str, bool]] = {}
-        self.unloaded_keys: dict[str, dict[str, str]] = {}
         """By node, whether each dataset is encrypted, as its shell has reported."""
+        self.unloaded_keys: dict[str, dict[str, str]] = {}
         self.pool_health: dict[str, tuple[float, dict[str, str]]] = {}
         """By node: when the health of its ZFS pools was read, and that of each pool."""
         self.typed_names: set[str] = set()

@@ -23,6 +23,7 @@ from ..model.verdicts.local_networks import (
     node_addresses,
 )
 from .finding import Finding, Kind, Severity
+from .network import about_device
 
 SPLIT = Kind("network-split", Severity.BLOCK, "migrate them together to one node, or connect the network between nodes")
 JOINED = Kind("network-joined", Severity.BLOCK, "give each of these networks a bridge or VLAN tag of its own")
@@ -60,9 +61,7 @@ def check_peers(
             f" {format_short_list([peer.label for peer in lost])}",
             severity=None if link.is_needed else Severity.WARN,
             guest=guest.vmid,
-            node=target,
-            device=link.nic.key,
-            bridge=link.nic.bridge,
+            **about_device(link.nic, target),
             peers=[peer.vmid for peer in lost],
         )
         yield found.unsure(_HIDDEN_PORTS)
@@ -78,9 +77,7 @@ def _check_strangers(
             f"{nic.bridge} is a separate network on each node, so on {target}, {nic.key} of {guest.label} would join"
             f" that of {format_short_list([other.label for other in met])}",
             guest=guest.vmid,
-            node=target,
-            device=nic.key,
-            bridge=nic.bridge,
+            **about_device(nic, target),
             peers=[other.vmid for other in met],
         )
         yield found.unsure(_HIDDEN_PORTS)
@@ -100,9 +97,7 @@ def check_uplinks(move: MoveFacts) -> Iterator[Finding]:
                     f" whenever {guest.node} is down",
                     "plan for that downtime, or give it a gateway that does not depend on one node",
                     severity=Severity.WARN,
-                    node=target,
-                    device=nic.key,
-                    bridge=name,
+                    **about_device(nic, target),
                     addresses=[gateway],
                 )
         elif ends_at_node(state, guest.node, name):
@@ -112,9 +107,7 @@ def check_uplinks(move: MoveFacts) -> Iterator[Finding]:
                 f"{nic.key} of {guest.label} is on {name}, which has no port on {target}, unlike on {guest.node}",
                 f"add a port to {name} on {target}",
                 severity=None if bridge.type == "bridge" else Severity.WARN,
-                node=target,
-                device=nic.key,
-                bridge=name,
+                **about_device(nic, target),
             )
             yield found.unsure(_HIDDEN_PORTS)
 
@@ -144,9 +137,7 @@ def _check_gateway(move: MoveFacts, nic: Nic) -> Iterator[Finding]:
             " reach it",
             f"forward the same ports on {target}, or bring the guest back afterwards",
             severity=Severity.WARN,
-            node=target,
-            device=nic.key,
-            bridge=nic.bridge,
+            **about_device(nic, target),
         )
         return
     has_other_way = len(local_nics(state, guest)) < len(connected_nics(state, guest))
@@ -157,9 +148,7 @@ def _check_gateway(move: MoveFacts, nic: Nic) -> Iterator[Finding]:
         f"{start}: {target} does not have {join_with_and(gone)}, which may be its gateway",
         f"give {nic.bridge} the same address on {target}, or connect the network between nodes",
         severity=Severity.WARN if is_harmless and not _gateways_left_behind(move, nic) else None,
-        node=target,
-        device=nic.key,
-        bridge=nic.bridge,
+        **about_device(nic, target),
         addresses=gone,
     )
     yield found.unsure("the guest's routes are unknown")

@@ -10,6 +10,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
+from typing import Any
 
 from ..model.cluster.resources import Guest
 from ..model.guests.guest_config import Nic
@@ -87,6 +88,11 @@ def doubtful_bridges(state: ClusterState, guests: Iterable[Guest], name: str) ->
     return found
 
 
+def about_device(nic: Nic, target: str) -> dict[str, Any]:
+    """Return the node and the evidence that every finding about a network device has. Other checks rely on them."""
+    return {"node": target, "device": nic.key, "bridge": nic.bridge}
+
+
 def how_to_apply(node: str, evidence: NetworkEvidence) -> str:
     """Return advice on applying a node's network configuration that is not in effect yet."""
     if evidence.pending:
@@ -151,9 +157,7 @@ def _report_missing_bridge(
         f"{nic.key} of {move.guest.label} is on {nic.bridge}, which {target} {what}",
         remedy,
         severity=_warn_if_offline(move),
-        node=target,
-        device=nic.key,
-        bridge=nic.bridge,
+        **about_device(nic, target),
         bridges=sorted(there),
         inactive=is_inactive,
     )
@@ -187,11 +191,9 @@ def _check_vlans(move: MoveFacts, nic: Nic, bridge: Interface) -> Iterator[Findi
                 f"{nic.key} of {move.guest.label} {why}",
                 f"make {bridge.name} VLAN-aware on {target}",
                 severity=_warn_if_offline(move),
-                node=target,
+                **about_device(nic, target),
                 tag=nic.tag,
                 trunks=nic.trunks,
-                device=nic.key,
-                bridge=bridge.name,
             )
             yield _adjust_if_unsure(move, refused)
         return
@@ -205,10 +207,8 @@ def _check_vlans(move: MoveFacts, nic: Nic, bridge: Interface) -> Iterator[Findi
             f"add VLAN {', '.join(lost)} to bridge-vids of {bridge.name} on {target}. It is unsure whether the VLAN is"
             f" added elsewhere than in /etc/network/interfaces: if so, accept {VLAN.id}",
             severity=Severity.WARN if nic.link_down or not bridge.ports else _warn_if_offline(move),
-            node=target,
+            **about_device(nic, target),
             vlans=lost,
-            device=nic.key,
-            bridge=bridge.name,
         )
 
 
@@ -221,9 +221,7 @@ def _check_mtu(move: MoveFacts, nic: Nic, bridge: Interface) -> Iterator[Finding
             f"{nic.key} of {move.guest.label} has MTU {nic.mtu}, but {bridge.name} on {target} only has {target_mtu}",
             f"set MTU {nic.mtu} on {bridge.name} of {target}, or a smaller one on {nic.key}",
             severity=_warn_if_offline(move),
-            node=target,
-            device=nic.key,
-            bridge=bridge.name,
+            **about_device(nic, target),
             wanted=nic.mtu,
             mtu=target_mtu,
         )
@@ -237,9 +235,7 @@ def _check_mtu(move: MoveFacts, nic: Nic, bridge: Interface) -> Iterator[Finding
         yield BRIDGE_MTU.found(
             f"{bridge.name}, used by {nic.key} of {move.guest.label}, has MTU {target_mtu} on {target}, but"
             f" {source_mtu} on {move.guest.node}{refused}",
-            node=target,
-            device=nic.key,
-            bridge=bridge.name,
+            **about_device(nic, target),
             mtus={move.guest.node: source_mtu, target: target_mtu},
         )
 

@@ -217,6 +217,7 @@ def _is_shared_snapshot_volume(move: MoveFacts, volume: VolumeTransfer) -> bool:
 def _check_on_source(move: MoveFacts, storage: Storage, use: _StorageUse) -> Iterator[Finding]:
     """Report a storage that is unavailable on the source, or does not allow a container's volumes."""
     node = move.guest.node
+    status = move.state.storage_on(storage.id, node)
     if not storage.on(node):
         why = "disabled" if storage.disabled else f"not available on {node}"
         yield NOT_ON_SOURCE.found(
@@ -224,7 +225,7 @@ def _check_on_source(move: MoveFacts, storage: Storage, use: _StorageUse) -> Ite
             node=node,
             storage=storage.id,
         )
-    elif not storage.shared and use.used and _is_known_inactive(move, storage, node):
+    elif not storage.shared and use.used and status is not None and not status.active:
         yield NOT_ON_SOURCE.found(
             f"storage {storage.id} is not active on {node}, but {move.guest.label} has {use.listed} on it",
             f"check on {node} why it is not active (pvesm status)",
@@ -235,11 +236,6 @@ def _check_on_source(move: MoveFacts, storage: Storage, use: _StorageUse) -> Ite
         )
     if move.guest.type == "lxc":
         yield from _check_content_types(move, storage, use)
-
-
-def _is_known_inactive(move: MoveFacts, storage: Storage, node: str) -> bool:
-    status = move.state.storage_on(storage.id, node)
-    return status is not None and not status.active
 
 
 def _check_on_target(move: MoveFacts, storage: Storage, use: _StorageUse) -> Iterator[Finding]:

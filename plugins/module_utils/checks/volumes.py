@@ -7,6 +7,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import combinations
 
+from ..model.guests.guest_config import config_path
 from ..model.moves.move import MoveFacts
 from ..model.state import ClusterState
 from ..model.storage.disk import DiskKind, is_foreign, owner_of
@@ -46,8 +47,7 @@ def check_volume_names(move: MoveFacts) -> Iterator[Finding]:
     for one, other in combinations(unused_last, 2):
         is_defined = move.state.storage(other.partition(":")[0]) is not None
         if is_defined and may_be_same_volume(move.state.storages, one, other):
-            folder = "qemu-server" if guest.type == "qemu" else "lxc"
-            file = f"/etc/pve/nodes/{guest.node}/{folder}/{guest.vmid}.conf"
+            file = config_path(guest.node, guest.type, guest.vmid)
             if keys[other].startswith("unused"):
                 edit = f"remove the line {keys[other]}"
             else:

@@ -11,9 +11,9 @@ from types import TracebackType
 log = logging.getLogger(__name__)
 
 
-def log_ignored(error: BaseException) -> None:
-    """Log an error that the caller has caught and ignores."""
-    _log_error(error)
+def log_ignored(error: BaseException, *, stacklevel: int = 2) -> None:
+    """Log an error that the caller has caught and ignores, under the caller's file and line."""
+    log.debug("went on after %s: %s", type(error).__name__, error, stacklevel=stacklevel)
 
 
 class ignoring(suppress):
@@ -24,11 +24,6 @@ class ignoring(suppress):
     ) -> bool:
         if error is None or not super().__exit__(kind, error, traceback):
             return False
-        _log_error(error)
+        # The record names the code with the ``with ignoring`` block.
+        log_ignored(error, stacklevel=3)
         return True
-
-
-def _log_error(error: BaseException) -> None:
-    """Log an ignored error, attributed to the code that has ignored it."""
-    # The log record names the caller of log_ignored, or the code with the ``with ignoring`` block.
-    log.debug("went on after %s: %s", type(error).__name__, error, stacklevel=3)

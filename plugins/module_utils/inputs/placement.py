@@ -18,7 +18,7 @@ from ..model.guests.identity import Identity, Occupants
 from ..model.guests.known_guests import NOBODY, GoneGuest, Roster, identities_text, parse_identities, parse_known_guests
 from ..model.guests.placement import APART, HOME, TOGETHER, Placement, PlacementRule, WantedRule
 from .guests import GuestIndex, parse_guests
-from .values import yes_or_no
+from .values import names_in, yes_or_no
 
 _KEYS = ("name", "guests", "keep", "nodes", "strict", "ha", "priorities")
 _KNOWN, _MARKS, _VERDICTS = "pve_guests", "pve_identities", "pve_verdicts"
@@ -55,9 +55,7 @@ def _parse_rule(row: Any, number: int) -> WantedRule:
     keep = str(values.get("keep", "")).strip().lower()
     if keep not in ("", APART, TOGETHER, HOME):
         raise Invalid(f"{about}: keep must be {APART}, {TOGETHER} or {HOME}, not {keep}.")
-    given = values.get("nodes", [])
-    items = given if isinstance(given, list | tuple) else [given]
-    nodes = " ".join(map(str, items)).replace(",", " ").split()
+    nodes = names_in(values.get("nodes", []), f"{about}: nodes")
     if not keep and not nodes:
         raise Invalid(f"{about} asks for nothing. Add keep: {APART}, keep: {TOGETHER}, or nodes.")
     strict = yes_or_no(values.get("strict", False), f"{about}: strict")
