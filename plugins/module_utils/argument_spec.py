@@ -20,6 +20,7 @@ from .common.quantity import parse_rate_mb, parse_seconds
 from .common.spelling import invalid_choice_message, match_ignoring_case, suggest_name
 from .execution.move.policy import UNITS
 from .inputs.guests import KEYS, SELECTING, as_conditions, parse_guests
+from .model.cluster.datacenter import PROPERTIES
 from .model.cluster.thresholds import Thresholds
 
 Spec = dict[str, dict[str, Any]]
@@ -89,10 +90,6 @@ GUESTS: dict[str, Any] = {
     "type": "dict",
     "options": {name: {"type": "list", "elements": "int" if name == "vmids" else "str"} for name in KEYS},
 }
-LIMITS: dict[str, Any] = {
-    "type": "dict",
-    "options": {name: {"type": "str"} for name in ("clone", "default", "migration", "move", "restore")},
-}
 THRESHOLDS: dict[str, Any] = {
     "type": "dict",
     "options": {name: {"type": "str" if name in _TYPED else "float"} for name in Thresholds.__dataclass_fields__},
@@ -102,6 +99,15 @@ THRESHOLDS: dict[str, Any] = {
 def spec(**own: dict[str, Any]) -> dict[str, dict[str, Any]]:
     """Return a module's argument specification: its own options and those of the connection."""
     return {**own, **CONNECTION_SPEC}
+
+
+def property_option(key: str) -> dict[str, Any]:
+    """Return the option that sets the sub-keys of a key of datacenter.cfg."""
+    options = {}
+    for sub, kind in PROPERTIES[key].subs.items():
+        row = {"type": "str", "choices": list(kind)} if isinstance(kind, tuple) else {"type": kind.__name__}
+        options[sub.replace("-", "_")] = row
+    return {"type": "dict", "options": options}
 
 
 def normalize_options(options: dict[str, Any], spec: Mapping[str, Any]) -> dict[str, Any]:

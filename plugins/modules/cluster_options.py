@@ -216,45 +216,20 @@ failure:
 
 from typing import Any
 
-from ..module_utils.argument_spec import FINDINGS, LIMITS, spec
+from ..module_utils.argument_spec import FINDINGS, property_option, spec
 from ..module_utils.execution.datacenter.cluster_options import from_options
 from ..module_utils.execution.datacenter.cluster_options import run as keep
 from ..module_utils.surface import Call, main
 
-WAY = {
-    "type": "dict",
-    "options": {"type": {"type": "str", "choices": ["secure", "insecure"]}, "network": {"type": "str"}},
-}
-POLICIES = ["freeze", "failover", "conditional", "migrate"]
-CRS = {
-    "ha": {"type": "str", "choices": ["basic", "static", "dynamic"]},
-    "ha_rebalance_on_start": {"type": "bool"},
-    "ha_auto_rebalance": {"type": "bool"},
-    "ha_auto_rebalance_threshold": {"type": "float"},
-    "ha_auto_rebalance_method": {"type": "str", "choices": ["bruteforce", "topsis"]},
-    "ha_auto_rebalance_hold_duration": {"type": "int"},
-    "ha_auto_rebalance_margin": {"type": "float"},
-}
-NEXT_ID = {"lower": {"type": "int"}, "upper": {"type": "int"}, "enforce": {"type": "bool"}, "unique": {"type": "bool"}}
-TOKEN_POLICY = {
-    "max_lifetime": {"type": "str"},
-    "require_expiry": {"type": "bool"},
-    "default_to_max_lifetime": {"type": "bool"},
-    "require_privilege_separation": {"type": "bool"},
-    "disallow_expiry_extension": {"type": "bool"},
-    "allow_extension_on_regenerate": {"type": "bool"},
-}
-
-
 SPEC = spec(
-    migration=WAY,
-    replication=WAY,
-    bwlimit=LIMITS,
+    migration=property_option("migration"),
+    replication=property_option("replication"),
+    bwlimit=property_option("bwlimit"),
     max_workers={"type": "int"},
-    ha={"type": "dict", "options": {"shutdown_policy": {"type": "str", "choices": POLICIES}}},
-    crs={"type": "dict", "options": CRS},
-    next_id={"type": "dict", "options": NEXT_ID},
-    token_policy={"type": "dict", "options": TOKEN_POLICY, "no_log": False},
+    ha=property_option("ha"),
+    crs=property_option("crs"),
+    next_id=property_option("next-id"),
+    token_policy=property_option("token-policy") | {"no_log": False},
     absent={"type": "list", "elements": "str", "default": []},
     **FINDINGS,
 )

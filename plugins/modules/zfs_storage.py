@@ -140,7 +140,7 @@ failure:
 
 from typing import Any
 
-from ..module_utils.argument_spec import FINDINGS, LIMITS, spec
+from ..module_utils.argument_spec import FINDINGS, property_option, spec
 from ..module_utils.execution.storage.zfs_storage import from_options
 from ..module_utils.execution.storage.zfs_storage import run as keep
 from ..module_utils.surface import Call, main
@@ -155,7 +155,7 @@ SPEC = spec(
     blocksize={"type": "str"},
     mountpoint={"type": "str"},
     disable={"type": "bool"},
-    bwlimit=LIMITS,
+    bwlimit=property_option("bwlimit"),
     **FINDINGS,
 )
 

@@ -26,14 +26,14 @@ SCALAR = ""
 class Property:
     """A key of datacenter.cfg.
 
-    :ivar subs: the sub-keys that can be set.
+    :ivar subs: the sub-keys that can be set, each with the type or the choices of its option.
     :ivar default: the sub-key whose name may be omitted.
     :ivar since: the first release that has the key.
     :ivar whole: the first release that can read every value of the key.
     """
 
     name: str
-    subs: tuple[str, ...]
+    subs: Mapping[str, type | tuple[str, ...]]
     default: str = ""
     since: Release = (0, 0)
     whole: Release = (0, 0)
@@ -42,36 +42,36 @@ class Property:
 PROPERTIES: dict[str, Property] = {
     item.name: item
     for item in (
-        Property("bwlimit", ("clone", "default", "migration", "move", "restore")),
+        Property("bwlimit", dict.fromkeys(("clone", "default", "migration", "move", "restore"), str)),
         Property(
             "crs",
-            (
-                "ha",
-                "ha-rebalance-on-start",
-                "ha-auto-rebalance",
-                "ha-auto-rebalance-threshold",
-                "ha-auto-rebalance-method",
-                "ha-auto-rebalance-hold-duration",
-                "ha-auto-rebalance-margin",
-            ),
+            {
+                "ha": ("basic", "static", "dynamic"),
+                "ha-rebalance-on-start": bool,
+                "ha-auto-rebalance": bool,
+                "ha-auto-rebalance-threshold": float,
+                "ha-auto-rebalance-method": ("bruteforce", "topsis"),
+                "ha-auto-rebalance-hold-duration": int,
+                "ha-auto-rebalance-margin": float,
+            },
             "ha",
             whole=(9, 2),
         ),
-        Property("ha", ("shutdown_policy",), "shutdown_policy"),
-        Property("max_workers", (SCALAR,)),
-        Property("migration", ("type", "network"), "type"),
-        Property("next-id", ("lower", "upper", "enforce", "unique"), whole=(9, 3)),
-        Property("replication", ("type", "network"), "type", since=(9, 0)),
+        Property("ha", {"shutdown_policy": ("freeze", "failover", "conditional", "migrate")}, "shutdown_policy"),
+        Property("max_workers", {SCALAR: int}),
+        Property("migration", {"type": ("secure", "insecure"), "network": str}, "type"),
+        Property("next-id", {"lower": int, "upper": int, "enforce": bool, "unique": bool}, whole=(9, 3)),
+        Property("replication", {"type": ("secure", "insecure"), "network": str}, "type", since=(9, 0)),
         Property(
             "token-policy",
-            (
-                "max-lifetime",
-                "require-expiry",
-                "default-to-max-lifetime",
-                "require-privilege-separation",
-                "disallow-expiry-extension",
-                "allow-extension-on-regenerate",
-            ),
+            {
+                "max-lifetime": str,
+                "require-expiry": bool,
+                "default-to-max-lifetime": bool,
+                "require-privilege-separation": bool,
+                "disallow-expiry-extension": bool,
+                "allow-extension-on-regenerate": bool,
+            },
             since=(9, 3),
         ),
     )
@@ -141,7 +141,7 @@ def current_options(answer: Mapping[str, Any]) -> dict[str, Values]:
         value = answer.get(name)
         if value in (None, ""):
             continue
-        if item.subs == (SCALAR,):
+        if SCALAR in item.subs:
             found[name] = {SCALAR: str(value)}
         elif isinstance(value, Mapping):
             found[name] = {str(sub): _format_value(entry) for sub, entry in value.items()}
@@ -178,7 +178,7 @@ def parse_wanted_options(options: Mapping[str, Any], absent: Iterable[str]) -> W
         given = options.get(name.replace("-", "_"))
         if given is None:
             continue
-        if item.subs == (SCALAR,):
+        if SCALAR in item.subs:
             values[name] = {SCALAR: _format_value(given)}
             continue
         subs = {
