@@ -431,6 +431,10 @@ def test_bridges_that_a_guest_can_name() -> None:
         ("9.2~rc1", "9.2"),
         ("9.9", "1:0.1"),
         ("8.4.1", "9.0.0~16"),
+        ("9.0.0~16", "9.0"),
+        ("10.1-4", "10.1.2-1"),
+        ("2.3.4-1", "2.3.4-pve1"),
+        ("6.14.8-2-pve", "6.14.8-10-pve"),
     ],
 )
 def test_which_version_is_older(one: str, other: str) -> None:

@@ -6,11 +6,11 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping
-from functools import cache, cmp_to_key
-from itertools import zip_longest
+from functools import cache
 
 from ...common.quantity import format_short_list
 from .kernel import kernels_in
+from .version import version_sort_key
 
 Versions = Mapping[str, str]
 """Versions by the name of the package. The entry :data:`KERNEL` has the newest kernel."""
@@ -101,44 +101,12 @@ def is_newer(one: str, other: str) -> bool:
 
     apt has to agree on which versions are too new.
     """
-    return _compare_versions(one, other) > 0
+    return version_sort_key(one) > version_sort_key(other)
 
 
 def newest_version(versions: Iterable[str]) -> str:
-    return max(versions, key=cmp_to_key(_compare_versions), default="")
+    return max(versions, key=version_sort_key, default="")
 
 
 def oldest_version(versions: Iterable[str]) -> str:
-    return min(versions, key=cmp_to_key(_compare_versions), default="")
-
-
-@cache
-def _compare_versions(one: str, other: str) -> int:
-    """Return -1, 0 or 1 if ``one`` is older than, equal to or newer than ``other`` for dpkg."""
-    for mine, theirs in zip(_split_version(one), _split_version(other), strict=True):
-        for left, right in zip_longest(_comparison_chunks(mine), _comparison_chunks(theirs), fillvalue=([0], 0)):
-            if left != right:
-                return 1 if left > right else -1
-    return 0
-
-
-def _split_version(version: str) -> tuple[str, str, str]:
-    """Split a Debian version into epoch, upstream version and revision."""
-    epoch, _colon, rest = version.rpartition(":")
-    upstream, hyphen, revision = rest.rpartition("-")
-    return (epoch, upstream, revision) if hyphen else (epoch, rest, "")
-
-
-def _comparison_chunks(field: str) -> list[tuple[list[int], int]]:
-    """Split part of a version into numbers, each with the ranks of the characters before it.
-
-    The end of those characters has the rank 0.
-    """
-    return [([*map(_character_rank, text), 0], int(digits or 0)) for text, digits in re.findall(r"(\D*)(\d*)", field)]
-
-
-def _character_rank(character: str) -> int:
-    """Return a character's rank in dpkg's order: the tilde first, then letters, then the rest."""
-    if character == "~":
-        return -1
-    return ord(character) if character.isalpha() else 256 + ord(character)
+    return min(versions, key=version_sort_key, default="")

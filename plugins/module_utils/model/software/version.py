@@ -7,42 +7,46 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass, field
 from functools import cache
-from itertools import zip_longest
 
 _MACHINE = re.compile(r"^pc-(i440fx|q35)-(\d+)\.(\d+)(?:\+pve(\d+))?$")
-_PARTS = re.compile(r"\d+|[a-zA-Z]+|~")
+_LAST_ZEROS = re.compile(r"(?:\.0)+(?=~|$)")
 
 
 @cache
-def version_sort_key(version: str) -> tuple[tuple[int, int, str], ...]:
-    """Return a key to sort versions by: ``9.2~rc1`` < ``9.2`` < ``9.2-1`` < ``9.10``.
+def version_sort_key(version: str) -> tuple[list[tuple[list[int], int]], ...]:
+    """Return a key that sorts versions as dpkg does: ``9.2~rc1`` < ``9.2`` < ``9.2-1`` < ``9.10``.
 
     An epoch (``1:``) counts first.
     """
-    epoch, colon, rest = version.partition(":")
-    if not colon:
-        epoch, rest = "0", version
-    parts = [(2, int(epoch), "") if epoch.isdigit() else (1, 0, epoch)]
-    for part in _PARTS.findall(rest):
-        if part == "~":
-            parts.append((-1, 0, ""))
-        elif part.isdigit():
-            parts.append((2, int(part), ""))
-        else:
-            parts.append((1, 0, part))
-    parts.append((0, 0, ""))
-    return tuple(parts)
+    return tuple(_comparison_chunks(part or "0") for part in _split_version(version))
 
 
+@cache
 def is_older_version(one: str, other: str) -> bool:
     """Return whether version ``one`` is older than ``other``; ``9.2`` and ``9.2.0`` are the same."""
-    for mine, theirs in zip_longest(version_sort_key(one), version_sort_key(other), fillvalue=(0, 0, "")):
-        if mine != theirs:
-            zeros = {(0, 0, ""), (2, 0, "")}
-            if {mine, theirs} == zeros:
-                continue
-            return mine < theirs
-    return False
+    return version_sort_key(_LAST_ZEROS.sub("", one)) < version_sort_key(_LAST_ZEROS.sub("", other))
+
+
+def _split_version(version: str) -> tuple[str, str, str]:
+    """Split a Debian version into epoch, upstream version and revision."""
+    epoch, _colon, rest = version.rpartition(":")
+    upstream, hyphen, revision = rest.rpartition("-")
+    return (epoch, upstream, revision) if hyphen else (epoch, rest, "")
+
+
+def _comparison_chunks(part: str) -> list[tuple[list[int], int]]:
+    """Split part of a version into numbers, each with the ranks of the characters before it.
+
+    The end of those characters has the rank 0.
+    """
+    return [([*map(_character_rank, text), 0], int(digits or 0)) for text, digits in re.findall(r"(\D*)(\d*)", part)]
+
+
+def _character_rank(character: str) -> int:
+    """Return a character's rank in dpkg's order: the tilde first, then letters, then the rest."""
+    if character == "~":
+        return -1
+    return ord(character) if character.isalpha() else 256 + ord(character)
 
 
 @dataclass(frozen=True, slots=True, order=True)
