@@ -16,7 +16,6 @@ from ...model.state import ClusterState
 from ...planning.drift.found import FoundCluster
 from ...planning.drift.placement import rule_holds
 from ...planning.drift.predicted_state import (
-    with_disabled_rules,
     with_enabled_jobs,
     with_ha_rules,
     with_moves,
@@ -24,6 +23,7 @@ from ...planning.drift.predicted_state import (
 )
 from ...planning.drift.replicas import compare_replicas, ha_judgement
 from ...planning.drift.storages import future_row
+from ...planning.placement.relaxing import without_rules
 from .debts import apply_record_of, guest_of
 from .disks import StorageRemovalSteps
 from .ha_placement import disabling_step, ha_rule_steps, outdated_rules, refused_rules
@@ -153,7 +153,7 @@ class _Planner:
     def add_moves(self) -> Collection[int]:
         """Add the steps that move guests for placement rules, and return the guests that move."""
         outdated = outdated_rules(self.run, self._found)
-        without_them = partial(with_disabled_rules, ids=[rule.id for rule in outdated])
+        without_them = partial(without_rules, rules=outdated)
         planned = placement_steps(
             self.run, lambda state: without_them(self._with_planned_changes(state)), self._awaited
         )

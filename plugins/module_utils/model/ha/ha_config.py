@@ -128,19 +128,25 @@ def parse_groups_as_rules(rows: Iterable[Mapping[str, Any]], resources: Iterable
     )
 
 
-def allowed_nodes(rules: Iterable[HaRule], nodes: Iterable[str]) -> frozenset[str]:
+def allowed_nodes(rules: Iterable[HaRule], nodes: Iterable[str], *, failback: bool = False) -> frozenset[str]:
     """Return the nodes on which these rules let the HA manager run a resource.
 
     The HA manager does not take replicas into account (§7.9).
+
+    :param failback: whether it brings the resource to the nodes of the highest priority that there are.
     """
     allowed = frozenset(nodes)
     for rule in rules:
         if rule.type != "node-affinity" or not rule.active:
             continue
+        named = allowed.intersection(rule.nodes)
         if not rule.positive:
-            allowed -= rule.nodes.keys()
+            allowed -= named
+        elif named and failback:
+            best = max(rule.nodes[name] for name in named)
+            allowed = frozenset(name for name in named if rule.nodes[name] == best)
         elif rule.strict:
-            allowed &= rule.nodes.keys()
+            allowed = named
     return allowed
 
 

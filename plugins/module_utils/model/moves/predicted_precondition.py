@@ -11,6 +11,7 @@ from ..cluster.mapping import MAPPING_KINDS, ResourceMapping
 from ..cluster.resources import Guest
 from ..guests.guest_config import GuestConfig
 from ..guests.precondition import Hindrance, LocalDisk, Precondition
+from ..ha.ha_config import allowed_nodes
 from ..software.release import HA_REFUSES, parse_version
 from ..software.version import Machine
 from ..state import ClusterState
@@ -179,18 +180,11 @@ def nodes_barred_by_affinity(state: ClusterState, guest: Guest) -> set[str]:
     """Return nodes that a node affinity rule bars, or from which it would bring the guest back."""
     resource = state.ha_resource(guest.sid)
     failback = resource is not None and resource.failback
-    rules = [rule for rule in state.rules_of(guest.sid) if rule.active and rule.type == "node-affinity"]
+    rules = state.rules_of(guest.sid)
     if not rules or state.ha is None:
         return set()
     online = [node.name for node in state.nodes if state.ha.node_state(node.name) == "online"]
-    barred = set()
-    for name in online:
-        for rule in rules:
-            is_binding = rule.strict or not rule.positive
-            is_excluded = is_binding and (name in rule.nodes) is not rule.positive
-            if is_excluded or (failback and any(rule.prefers(other, name) for other in online)):
-                barred.add(name)
-    return barred
+    return set(online) - allowed_nodes(rules, online, failback=failback)
 
 
 def _settled_node(state: ClusterState, sid: str) -> str | None:

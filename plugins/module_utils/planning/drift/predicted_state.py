@@ -67,12 +67,6 @@ def with_ha_rules(state: ClusterState, judgement: HaJudgement) -> ClusterState:
     return replace(state, ha_rules=tuple(rules_after(judgement, state.ha_rules).values()))
 
 
-def with_disabled_rules(state: ClusterState, ids: Collection[str]) -> ClusterState:
-    """Return the snapshot with these HA rules disabled."""
-    rules = (replace(rule, disabled=True) if rule.id in ids else rule for rule in state.ha_rules)
-    return replace(state, ha_rules=tuple(rules))
-
-
 def with_moves(state: ClusterState, targets: Mapping[int, str]) -> ClusterState:
     """Return the snapshot as it will be after guests have moved, with their jobs following them.
 

@@ -237,10 +237,10 @@ class NodeFailures:
     def _node_chosen_by_ha(self, guest: Guest, cluster: _SurvivingNodes, tried: list[str]) -> str | None:
         """Return the node that the HA manager chooses: by rules about nodes, then about guests, then by load."""
         affinity, vmid = self._affinity, guest.vmid
-        allowed = allowed_nodes(self._state.rules_of(guest.sid), cluster.online)
-        top_priority = max((affinity.priority(vmid, node) for node in allowed), default=0)
-        nodes = {node for node in allowed if affinity.priority(vmid, node) == top_priority} - set(tried)
-        nodes = {node for node in nodes if affinity.conflicting_guest(vmid, cluster.where, node) is None}
+        # A recovery goes by priority, also for a guest without failback.
+        allowed = allowed_nodes(self._state.rules_of(guest.sid), cluster.online, failback=True)
+        with_rivals = {node for other in affinity.apart.get(vmid, ()) for node in cluster.where.get(other, ())}
+        nodes = set(allowed) - set(tried) - with_rivals
         partners = Counter(
             node for other in affinity.unit(vmid) for node in cluster.where.get(other, ()) if node in nodes
         )

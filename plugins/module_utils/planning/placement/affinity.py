@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from ...checks.placement import STRICT
 from ...model.cluster.resources import Guest
 from ...model.guests.placement import APART
-from ...model.ha.ha_config import HaRule
+from ...model.ha.ha_config import HaRule, allowed_nodes
 from ...model.state import ClusterState
 from .options import Options
 
@@ -76,32 +76,12 @@ class Affinity:
         return self.together.get(vmid, (vmid,))
 
     def stable_nodes(self, vmid: int, nodes: Iterable[str]) -> frozenset[str]:
-        """Return those of ``nodes`` on which the HA manager would leave the guest.
-
-        With failback it brings the guest to the nodes of the highest priority that there are.
-        """
-        allowed = frozenset(nodes)
-        for rule in self.places.get(vmid, ()):
-            here = allowed & frozenset(rule.nodes)
-            if not rule.positive:
-                allowed -= here
-            elif here and vmid in self.failback:
-                best = max(rule.nodes[name] for name in here)
-                allowed = frozenset(name for name in here if rule.nodes[name] == best)
-            elif rule.strict:
-                allowed = here
-        return allowed
+        """Return those of ``nodes`` on which the HA manager would leave the guest."""
+        return allowed_nodes(self.places.get(vmid, ()), nodes, failback=vmid in self.failback)
 
     def priority(self, vmid: int, node: str) -> int:
         """Return the priority that rules give a node for a guest; -1 if no rule names the node."""
         return max((rule.nodes.get(node, -1) for rule in self.places.get(vmid, ()) if rule.positive), default=-1)
-
-    def conflicting_guest(self, vmid: int, where: Mapping[int, set[str]], node: str) -> int | None:
-        """Return a guest on ``node``, or moving there, that must not run beside this one."""
-        for other in sorted(self.apart.get(vmid, ())):
-            if node in where.get(other, ()):
-                return other
-        return None
 
 
 def is_running(guest: Guest) -> bool:

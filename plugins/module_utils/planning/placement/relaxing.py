@@ -51,7 +51,8 @@ def with_relaxable_rules(plan: Plan, rules: Iterable[HaRule]) -> Plan:
 
 def without_rules(state: ClusterState, rules: Collection[HaRule]) -> ClusterState:
     """Return the cluster state with these HA rules disabled."""
-    disabled = tuple(replace(rule, disabled=True) if rule in rules else rule for rule in state.ha_rules)
+    ids = {rule.id for rule in rules}
+    disabled = tuple(replace(rule, disabled=True) if rule.id in ids else rule for rule in state.ha_rules)
     return replace(state, ha_rules=disabled)
 
 
