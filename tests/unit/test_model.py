@@ -13,8 +13,8 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.common.propstring import parse_size
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.history import (
     ObservedMove,
+    median_of_known,
     peak_rates,
-    summarize_moves,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.mapping import parse_resource_mapping
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.node_facts import (
@@ -464,12 +464,11 @@ def test_machine_versions() -> None:
 
 
 def test_what_recent_moves_have_shown() -> None:
-    def move(rate: float | None, pause: int | None = None, start: int = 0) -> ObservedMove:
-        return ObservedMove("u", 100, "qmigrate", "a", "b", start, 10, 1, pause, rate)
+    def move(rate: float | None, start: int = 0) -> ObservedMove:
+        return ObservedMove("u", 100, "qmigrate", "a", "b", start, 10, 1, rate=rate)
 
-    seen = summarize_moves([move(100, 50), move(200, 70), move(9000, 60), move(None)])
-    assert (seen.moves, seen.rate, seen.downtime_ms) == (4, 200.0, 60.0)
-    assert summarize_moves([]).rate is None
+    assert median_of_known([100, 200, 9000, None]) == 200.0
+    assert median_of_known([None]) is None
     assert peak_rates([move(100), move(200), move(None), move(250, start=20)]) == (250, 300), "two shared the link"
     assert peak_rates([]) == (0, 0)
 

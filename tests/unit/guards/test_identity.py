@@ -79,11 +79,8 @@ def test_a_debt_stands_only_for_the_same_guest():
 
 def test_a_setting_is_left_to_the_work_that_owes_it():
     records = [WorkRecord("drain", "pve1", flags=(RecordFlag(RULE_DISABLED, "etcd"), RecordFlag(HELD, "100-0 for a")))]
-    assert "keeps the HA rule etcd disabled" in pending_undo.why_setting_is_held(
-        records, RULE_DISABLED, {"etcd"}, own="apply"
-    )
-    assert "job 100-0 disabled" in pending_undo.why_setting_is_held(records, HELD, {"100-0"}, own="upgrade")
-    assert not pending_undo.why_setting_is_held(records, HELD, {"100-0"}, own="drain")
+    assert "keeps the HA rule etcd disabled" in pending_undo.why_setting_is_held(records, RULE_DISABLED, {"etcd"})
+    assert "job 100-0 disabled" in pending_undo.why_setting_is_held(records, HELD, {"100-0"})
     assert not pending_undo.why_setting_is_held(records, HELD, {"etcd"})
     assert not pending_undo.why_setting_is_held(records, RULE_DISABLED, {"100-0"})
 

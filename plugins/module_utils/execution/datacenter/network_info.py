@@ -23,7 +23,7 @@ from ...common.codec import serialize
 from ...common.grouped import group_by_key
 from ...common.propstring import natural_sort_key
 from ...model.cluster.datacenter import check_network
-from ...model.cluster.history import ObservedMove, summarize_moves
+from ...model.cluster.history import ObservedMove, median_of_known
 from ...model.cluster.node_facts import NodeFacts
 from ...model.cluster.options import ClusterOptions, parse_cluster_options
 from ...model.cluster.resources import Node
@@ -127,11 +127,10 @@ def _summarize_rates(moves: Iterable[ObservedMove]) -> dict[str, Any]:
     pairs = group_by_key(
         ((move.source, move.target), move.rate) for move in known if move.rate is not None and move.target is not None
     )
-    overall = summarize_moves(known)
     return {
-        "moves": overall.moves,
-        "rate_bytes_s": overall.rate,
-        "downtime_ms": overall.downtime_ms,
+        "moves": len(known),
+        "rate_bytes_s": median_of_known(move.rate for move in known),
+        "downtime_ms": median_of_known(move.downtime_ms for move in known),
         "pairs": [
             {"source": source, "target": target, "moves": len(rates), "rate_bytes_s": median(rates)}
             for (source, target), rates in sorted(pairs.items())

@@ -47,24 +47,10 @@ class GuestTimes:
     boot_s: float | None = None
 
 
-@dataclass(frozen=True, slots=True)
-class Observed:
-    """The median rate (bytes a second) and downtime of several moves; None where no move has one."""
-
-    moves: int
-    rate: float | None
-    downtime_ms: float | None
-
-
-def summarize_moves(moves: Iterable[ObservedMove]) -> Observed:
-    """Return the number of moves, and their median rate and downtime.
-
-    Medians keep one unusual move from counting.
-    """
-    known = list(moves)
-    rates = [move.rate for move in known if move.rate is not None]
-    pauses = [move.downtime_ms for move in known if move.downtime_ms is not None]
-    return Observed(len(known), median(rates) if rates else None, float(median(pauses)) if pauses else None)
+def median_of_known(values: Iterable[float | None]) -> float | None:
+    """Return the median of rates or downtimes, so that one unusual move does not count; None if none is known."""
+    known = [value for value in values if value is not None]
+    return float(median(known)) if known else None
 
 
 def peak_rates(moves: Iterable[ObservedMove]) -> tuple[float, float]:

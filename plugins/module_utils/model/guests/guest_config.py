@@ -122,11 +122,6 @@ class SnapshotDisk:
     disk: Disk
     snapshots: tuple[SnapshotName, ...] = ()
 
-    @property
-    def detached(self) -> Disk:
-        """The disk as it appears when only snapshots still refer to it."""
-        return _as_detached(self.disk, f"snapshot {', '.join(self.snapshots)}")
-
 
 def _as_detached(disk: Disk, where: str) -> Disk:
     """Return a disk that the current configuration lacks, labelled with where it occurs.
@@ -364,7 +359,8 @@ class GuestConfig:
             return self.disks
         current = {disk.volid for disk in self.disks}
         others = {disk.volid: _as_detached(disk, "a pending change") for disk in self.pending_disks}
-        others |= {item.disk.volid: item.detached for item in self.snapshot_disks or ()}
+        for item in self.snapshot_disks or ():
+            others[item.disk.volid] = _as_detached(item.disk, f"snapshot {', '.join(item.snapshots)}")
         return (*self.disks, *(disk for disk in others.values() if disk.volid not in current))
 
     def snapshots_of(self, disk: Disk) -> tuple[str, ...]:

@@ -75,9 +75,14 @@ class Event:
         return next((by for by in range(other.period) if other.shifted(by) == self), None)
 
 
+@functools.lru_cache(maxsize=4096)
 def parse_schedule(text: str) -> Event | None:
-    """Parse a calendar event; return None if it cannot be read here."""
-    return _parse_normalized(" ".join(text.lower().split()))
+    """Parse a calendar event or a keyword such as ``daily``; return None if it cannot be read here."""
+    text = " ".join(text.lower().split())
+    keyword = text.removesuffix(" utc")
+    with contextlib.suppress(ValueError):
+        return _parse_event(f"{_WORDS.get(keyword, keyword)}{text[len(keyword) :]}".split())
+    return None
 
 
 def is_same_schedule(one: str | None, other: str | None) -> bool:
@@ -85,8 +90,8 @@ def is_same_schedule(one: str | None, other: str | None) -> bool:
     one, other = (" ".join((text or DEFAULT).lower().split()) for text in (one, other))
     if one == other:
         return True
-    event = _parse_normalized(one)
-    return event is not None and event == _parse_normalized(other)
+    event = parse_schedule(one)
+    return event is not None and event == parse_schedule(other)
 
 
 def longest_gap(text: str, start: int) -> tuple[int, int] | None:
@@ -123,15 +128,6 @@ def format_schedule(event: Event) -> str:
 
 
 # ---------------------------------------------------------------- reading
-
-
-@functools.lru_cache(maxsize=4096)
-def _parse_normalized(text: str) -> Event | None:
-    """Parse a lower-case calendar event or a keyword such as ``daily``; return None if it is invalid."""
-    keyword = text.removesuffix(" utc")
-    with contextlib.suppress(ValueError):
-        return _parse_event(f"{_WORDS.get(keyword, keyword)}{text[len(keyword) :]}".split())
-    return None
 
 
 def _parse_event(words: list[str]) -> Event:

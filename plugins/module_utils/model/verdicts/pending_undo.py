@@ -58,13 +58,10 @@ def owed_settings(records: Iterable[WorkRecord]) -> list[OwedSetting]:
     ]
 
 
-def why_setting_is_held(records: Iterable[WorkRecord], kind: str, subjects: Collection[str], *, own: str = "") -> str:
-    """Return a refusal if other unfinished work has temporarily changed one of these settings.
-
-    :param own: the kind of work that asks; records of this kind do not count.
-    """
+def why_setting_is_held(records: Iterable[WorkRecord], kind: str, subjects: Collection[str]) -> str:
+    """Return a refusal if other unfinished work has temporarily changed one of these settings."""
     for owed in owed_settings(records):
-        if owed.kind == kind and owed.subject in subjects and owed.record.kind != own:
+        if owed.kind == kind and owed.subject in subjects:
             return owed.refusal
     return ""
 

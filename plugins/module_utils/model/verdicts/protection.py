@@ -20,19 +20,6 @@ RUNNING, BACKUP, OFFSITE = "running", "backup", "offsite"
 
 
 @dataclass(frozen=True, slots=True)
-class Protection:
-    """Whether a guest runs, and which backup and offsite jobs cover it.
-
-    :ivar backups: jobs that save the guest on its node.
-    :ivar offsite: the pve-zsync jobs that copy the guest from its node.
-    """
-
-    runs: bool
-    backups: frozenset[str]
-    offsite: frozenset[str]
-
-
-@dataclass(frozen=True, slots=True)
 class Loss:
     """Something that a guest has lost: its running state, its backups or its offsite copies.
 
@@ -43,18 +30,6 @@ class Loss:
     vmid: int
     what: str
     message: str
-
-
-def protection_of(state: ClusterState, guest: Guest) -> Protection:
-    """Return whether a guest runs, and which backup and offsite jobs cover it on its node.
-
-    :param guest: the guest as it is or would be, which may differ from what ``state`` has.
-    """
-    return Protection(
-        runs=guest.running,
-        backups=frozenset(job.id for job in state.backup_jobs if _can_back_up(state, job, guest)),
-        offsite=frozenset(place.job for place in state.offsite_of(guest.vmid) if place.node == guest.node),
-    )
 
 
 def _can_back_up(state: ClusterState, job: BackupJob, guest: Guest) -> bool:
@@ -80,19 +55,20 @@ def protection_losses(state: ClusterState, before: Guest, after: Guest) -> list[
     """Return what a guest has lost between two states: running, backups or offsite copies.
 
     Another backup job is as good as the earlier one if it writes to the same storage.
+
+    :param before, after: the guest as it is or would be, which may differ from what ``state`` has.
     """
-    had, has = protection_of(state, before), protection_of(state, after)
     found = []
-    if had.runs and not has.runs:
+    if before.running and not after.running:
         found.append(Loss(after.vmid, RUNNING, f"{after.label} ran on {before.node}, and is off on {after.node}"))
-    if had.backups - has.backups:
-        storages = {job.id: job.storage for job in state.backup_jobs}
-        if ended := sorted(job for job in had.backups if storages[job] not in map(storages.get, has.backups)):
-            message = (
-                f"{after.label} is backed up by job {join_with_and(ended)} on {before.node}, but not on {after.node}"
-            )
-            found.append(Loss(after.vmid, BACKUP, message))
-    if ended := sorted(had.offsite - has.offsite):
+    backups = [job for job in state.backup_jobs if _can_back_up(state, job, before)]
+    storages = {job.storage for job in state.backup_jobs if _can_back_up(state, job, after)}
+    if ended := sorted(job.id for job in backups if job.storage not in storages):
+        message = f"{after.label} is backed up by job {join_with_and(ended)} on {before.node}, but not on {after.node}"
+        found.append(Loss(after.vmid, BACKUP, message))
+    copied_before = {place.job for place in state.offsite_of(before.vmid) if place.node == before.node}
+    copied_after = {place.job for place in state.offsite_of(after.vmid) if place.node == after.node}
+    if ended := sorted(copied_before - copied_after):
         message = (
             f"{after.label} gets offsite copies by job {join_with_and(ended)} on {before.node}, but not on {after.node}"
         )

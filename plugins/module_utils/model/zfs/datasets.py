@@ -16,6 +16,7 @@ from dataclasses import dataclass, field
 from datetime import datetime, timezone
 
 from ...common.grouped import group_by_key
+from ...common.propstring import parse_int
 
 _REPLICATED = re.compile(r"__replicate_\d+-\d+_(\d+)__")
 _OWNER = re.compile(r"(?:vm|base|subvol|basevol)-(\d+)-\S+")
@@ -167,13 +168,9 @@ def parse_datasets(text: str) -> dict[str, Dataset]:
     """Parse the output of ``zfs list`` into datasets with their snapshots, by name."""
     lines = (line.split("\t") for line in text.splitlines())
     rows = {words[0]: dict(zip(_COLUMNS, words, strict=True)) for words in lines if len(words) == len(_COLUMNS)}
-    ordered = sorted(rows.items(), key=lambda item: _int_or_zero(item[1]["createtxg"]))
+    ordered = sorted(rows.items(), key=lambda item: parse_int(item[1], "createtxg"))
     snapshots = group_by_key((name.partition("@")[0], _parse_snapshot(row)) for name, row in ordered if "@" in name)
     return {name: _parse_dataset(row, snapshots.get(name, ())) for name, row in ordered if "@" not in name}
-
-
-def _int_or_zero(text: str) -> int:
-    return int(text) if text.isdigit() else 0
 
 
 def _parse_snapshot(row: Mapping[str, str]) -> DatasetSnapshot:
@@ -181,10 +178,10 @@ def _parse_snapshot(row: Mapping[str, str]) -> DatasetSnapshot:
         name=row["name"].partition("@")[2],
         guid=int(row["guid"]),
         written=int(row["written"]) if row["written"].isdigit() else None,
-        referenced=_int_or_zero(row["referenced"]),
-        held=_int_or_zero(row["userrefs"]) > 0,
+        referenced=parse_int(row, "referenced"),
+        held=parse_int(row, "userrefs") > 0,
         clones=tuple(name for name in row["clones"].split(",") if name not in ("", "-")),
-        used=_int_or_zero(row["used"]),
+        used=parse_int(row, "used"),
     )
 
 
@@ -193,11 +190,11 @@ def _parse_dataset(row: Mapping[str, str], snapshots: Iterable[DatasetSnapshot])
         name=row["name"],
         snapshots=tuple(snapshots),
         written=int(row["written"]) if row["written"].isdigit() else None,
-        used=_int_or_zero(row["used"]),
-        available=_int_or_zero(row["available"]),
-        referenced=_int_or_zero(row["referenced"]),
-        reservation=_int_or_zero(row["refreservation"]),
-        unused_reservation=_int_or_zero(row["usedbyrefreservation"]),
+        used=parse_int(row, "used"),
+        available=parse_int(row, "available"),
+        referenced=parse_int(row, "referenced"),
+        reservation=parse_int(row, "refreservation"),
+        unused_reservation=parse_int(row, "usedbyrefreservation"),
         filesystem=row["type"] == "filesystem",
         locked_by=row["encryptionroot"] if row["keystatus"] == "unavailable" else "",
     )

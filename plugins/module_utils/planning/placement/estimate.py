@@ -11,7 +11,7 @@ from statistics import median
 
 from ...checks.links import known_link_mbit
 from ...common.grouped import group_by_key
-from ...model.cluster.history import ObservedMove, peak_rates, summarize_moves
+from ...model.cluster.history import ObservedMove, median_of_known, peak_rates
 from ...model.cluster.resources import Guest
 from ...model.cluster.thresholds import Thresholds
 from ...model.guests.guest_config import MIB
@@ -104,7 +104,7 @@ class Rates:
             rate,
             link,
             observed,
-            downtime_ms=summarize_moves(state.history).downtime_ms or _LIVE_DOWNTIME_MS,
+            downtime_ms=median_of_known(move.downtime_ms for move in state.history) or _LIVE_DOWNTIME_MS,
             workers=max(1, state.options.max_workers if state.options is not None else 4),
             fixed_s=_fixed_costs(state, rate),
         )
