@@ -34,10 +34,6 @@ class PowerTimes:
     startup: Startup
 
     @property
-    def total_s(self) -> float:
-        return self.shutdown_s + self.boot_s
-
-    @property
     def boot_wait_s(self) -> float:
         """For how long others wait if nothing shows the end of the boot. An assumed time may be too short."""
         return max(self.boot_s, LEAST_BOOT_WAIT_S)
@@ -50,7 +46,7 @@ class PowerTimes:
     @property
     def beyond_move_s(self) -> float:
         """What a restart migration costs the guest's clients beyond its estimate."""
-        return self.total_s - self.seen_shutdown_s
+        return self.shutdown_s + self.boot_s - self.seen_shutdown_s
 
 
 def power_times(state: ClusterState, guest: Guest) -> PowerTimes:

@@ -6,6 +6,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field
+from functools import cached_property
 
 from ...checks.finding import Finding, Severity
 from ...checks.judge import HARMS, RISKS, judge_move, judge_scope
@@ -52,7 +53,7 @@ class JudgedMove:
         return sum(item.severity is Severity.WARN for item in self.findings)
 
 
-@dataclass(slots=True)
+@dataclass
 class MoveBuilder:
     """Build and check candidate moves on one snapshot of the cluster.
 
@@ -63,7 +64,6 @@ class MoveBuilder:
     state: ClusterState
     options: Options
     foreseen: dict[int, Precondition] = field(default_factory=dict)
-    _unhealthy_nodes: set[str] | None = field(default=None, init=False)
 
     def __post_init__(self) -> None:
         # Proxmox VE would ignore an unknown source, and put the disks elsewhere.
@@ -122,12 +122,10 @@ class MoveBuilder:
         """Run the checks on a move, and return it with their findings."""
         return JudgedMove(facts, tuple(judge_move(facts)), self.options)
 
-    @property
+    @cached_property
     def unhealthy_nodes(self) -> set[str]:
         """The nodes that have a pool in trouble."""
-        if self._unhealthy_nodes is None:
-            self._unhealthy_nodes = {row.node for row in self.state.storage_status if is_unhealthy(row.health)}
-        return self._unhealthy_nodes
+        return {row.node for row in self.state.storage_status if is_unhealthy(row.health)}
 
     def uses_unhealthy_pool(self, guests: Iterable[Guest], target: Node) -> bool:
         """Return whether one of the guests would bring data to a pool that is not healthy."""

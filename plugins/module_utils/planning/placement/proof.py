@@ -60,11 +60,6 @@ class _Replay:
     touched: dict[Place, tuple[int, float]] = field(default_factory=dict)
     """For each place, the most bytes that are taken in the present step, and when."""
 
-    def add_violation(self, sentence: str) -> None:
-        """Record a violation, unless it is recorded already."""
-        if sentence not in self.broken:
-            self.broken.append(sentence)
-
 
 def verify_plan(
     state: ClusterState,
@@ -104,7 +99,7 @@ def verify_plan(
                 replay.known[step.node] = upgraded[step.node]
         _replay_moves(replay, [move for move in round_moves if move.how is How.FAILBACK])
         rooms += _usage_of_step(replay, group[0].number, before)
-    return Proof(tuple(rooms), tuple(replay.broken))
+    return Proof(tuple(rooms), tuple(dict.fromkeys(replay.broken)))
 
 
 def _initial_replay(state: ClusterState, policy: Policy, releases_only: bool) -> _Replay:
@@ -139,7 +134,7 @@ def _replay_moves(replay: _Replay, moves: Sequence[Move]) -> None:
         if begins:
             for other in move.after:
                 if other not in ended and any(item.id == other for item in moves):
-                    replay.add_violation(f"{move.label} would start before a migration that it waits for has ended.")
+                    replay.broken.append(f"{move.label} would start before a migration that it waits for has ended.")
             _replay_move_start(replay, move, moment)
         else:
             _replay_move_end(replay, move)
@@ -150,13 +145,13 @@ def _replay_move_start(replay: _Replay, move: Move, moment: float) -> None:
     """Check that a move may start, and take its room on the target."""
     guest = replay.state.guest(move.guest)
     if guest is None or replay.where.get(move.guest) != move.source:
-        replay.add_violation(f"{move.label} is not on {move.source} when its migration starts.")
+        replay.broken.append(f"{move.label} is not on {move.source} when its migration starts.")
         return
     goes_back = replay.known.get(move.target, ()) < replay.known.get(move.source, ())
     if goes_back and OLDER_RELEASE not in replay.policy.judge.accept:
-        replay.add_violation(f"{move.label} would go from {move.source} to an older release on {move.target}.")
+        replay.broken.append(f"{move.label} would go from {move.source} to an older release on {move.target}.")
     if guest.vmid in replay.moving:
-        replay.add_violation(f"{move.label} would be in two migrations at the same time.")
+        replay.broken.append(f"{move.label} would be in two migrations at the same time.")
     replay.moving[guest.vmid] = move.target
     _check_rules(replay, guest, move)
     for place, size in _room_taken(replay, guest, move, move.target).items():
@@ -167,14 +162,14 @@ def _check_rules(replay: _Replay, guest: Guest, move: Move) -> None:
     """Record a violation if the move's target lacks a needed replica or breaks an affinity rule."""
     holders = replay.data.get(guest.vmid)
     if holders and move.mode is Mode.ONLINE and move.target not in holders:
-        replay.add_violation(f"{move.label} would go to {move.target}, which holds no replica of it.")
+        replay.broken.append(f"{move.label} would go to {move.target}, which holds no replica of it.")
     for other in sorted(replay.affinity.apart.get(guest.vmid, ())):
         if move.target in (replay.where.get(other), replay.moving.get(other)):
-            replay.add_violation(f"{move.label} would be on {move.target} with guest {other}, which a rule forbids.")
+            replay.broken.append(f"{move.label} would be on {move.target} with guest {other}, which a rule forbids.")
     for rule in replay.affinity.places.get(guest.vmid, ()):
         inside = move.target in rule.nodes
         if (rule.positive and rule.strict and not inside) or (not rule.positive and inside):
-            replay.add_violation(f"{move.label} would go to {move.target} against rule {rule.id}.")
+            replay.broken.append(f"{move.label} would go to {move.target} against rule {rule.id}.")
 
 
 def _room_taken(replay: _Replay, guest: Guest, move: Move, node: str) -> Counter[Place]:
@@ -206,7 +201,7 @@ def _add_usage(replay: _Replay, place: Place, size: int, moment: float, move: Mo
     node, storage = place
     if limit and now > limit and (NO_STORAGE if storage else MEMORY.id) not in replay.policy.judge.accept:
         what = f"storage {storage}" if storage else "memory"
-        replay.add_violation(
+        replay.broken.append(
             f"{move.label} would fill the {what} of {node}: {format_size(now)} of {format_size(limit)}."
         )
 
@@ -236,9 +231,9 @@ def _check_node_is_empty(replay: _Replay, step: Step, stopped: Collection[int]) 
     """Record a violation for each guest that would still run on the node when it restarts, or came only to stop."""
     for guest in replay.state.guests:
         if guest.vmid in stopped and step.node not in (guest.node, replay.policy.judge.homes.get(guest.vmid)):
-            replay.add_violation(f"{guest.label} would migrate to {step.node}, and be shut down there. Add it to stay.")
+            replay.broken.append(f"{guest.label} would migrate to {step.node}, and be shut down there. Add it to stay.")
         if replay.where[guest.vmid] == step.node and guest.running and guest.vmid not in stopped:
-            replay.add_violation(f"{guest.label} would still run on {step.node} when it reboots.")
+            replay.broken.append(f"{guest.label} would still run on {step.node} when it reboots.")
 
 
 def _check_homes_take_turns(replay: _Replay, moves: Iterable[Move], nodes: Collection[str]) -> None:
@@ -249,7 +244,7 @@ def _check_homes_take_turns(replay: _Replay, moves: Iterable[Move], nodes: Colle
         home = homes.of(move.along or move.guest, move.source)
         for other_home, other in down.items():
             if other_home != home and other.booted_at > move.start + _ROUNDING_S:
-                replay.add_violation(f"{move.label} of {home} would be down with {other.label} of {other_home}.")
+                replay.broken.append(f"{move.label} of {home} would be down with {other.label} of {other_home}.")
         down[home] = max(move, down.get(home, move), key=lambda item: item.booted_at)
 
 
@@ -257,14 +252,14 @@ def _check_nodes_away_together(replay: _Replay, nodes: Sequence[str], api_nodes:
     """Check that quorum, Ceph, an API host and a copy of each guest remain without these nodes."""
     state, without = replay.state, f"Without {join_with_and(nodes)},"
     if state.spare_votes(nodes) < 1:
-        replay.add_violation(f"{without} no vote would be left to spare.")
+        replay.broken.append(f"{without} no vote would be left to spare.")
     if state.ceph is not None and (why := state.ceph.obstacle(nodes)):
-        replay.add_violation(f"{without} {why}.")
+        replay.broken.append(f"{without} {why}.")
     if all(name in nodes for name in api_nodes or (state.local,)):
-        replay.add_violation(f"{without} no API host would be left.")
+        replay.broken.append(f"{without} no API host would be left.")
     for vmid, holders in replay.data.items():
         if state.guest(vmid) and holders.issubset(nodes):
-            replay.add_violation(f"{without} no copy of guest {vmid} would be available.")
+            replay.broken.append(f"{without} no copy of guest {vmid} would be available.")
 
 
 def _usage_of_step(replay: _Replay, step: int, before: Mapping[Place, int]) -> list[Room]:

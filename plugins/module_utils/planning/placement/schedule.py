@@ -88,21 +88,18 @@ class _Schedule:
         self.managed = Counter[str]()
         self.queues: dict[tuple[str, str, str], deque[tuple[int, Job]]] = {}
         self.down_until: dict[Job, float] = {}
-        self.waiting = 0
 
     def run(self, jobs: Sequence[Job]) -> dict[int, tuple[float, float]]:
         """Simulate the jobs, and return the start and end time of each one that can start."""
         for rank, job in enumerate(jobs):
             self.queues.setdefault((job.source, job.target, job.home), deque()).append((rank, job))
-        self.waiting = len(jobs)
         self._start_ready_jobs(self.queues)
         while self.running or self.down_until:
             touched = self._advance()
-            if self.waiting:
-                self._start_ready_jobs(self._queues_to_try(touched))
-                if not self.running:
-                    self._start_ready_jobs(self.queues)
-            if not self.running and self.waiting:
+            self._start_ready_jobs(self._queues_to_try(touched))
+            if not self.running:
+                self._start_ready_jobs(self.queues)
+            if not self.running:
                 self._unblock()
         return self.slots
 
@@ -128,7 +125,7 @@ class _Schedule:
                 return
 
     def _unblock(self) -> None:
-        """Start a job from behind the head of a queue, or give up on all waiting jobs if none can start.
+        """Start a job from behind the head of a queue, if one can start.
 
         This is for when nothing runs and no head of a queue may start.
         """
@@ -138,8 +135,6 @@ class _Schedule:
                     queue.remove(item)
                     self._start(item[1])
                     return
-        if not self.down_until:
-            self.waiting = 0
 
     def _can_start(self, job: Job) -> bool:
         limits = self.limits
@@ -171,7 +166,6 @@ class _Schedule:
         self.out[job.source] += 1
         self.into[job.target] += 1
         self.managed[job.source] += job.ha
-        self.waiting -= 1
 
     def _advance(self) -> set[str]:
         """Go to the next moment at which something changes. Return the nodes at which a move has ended."""

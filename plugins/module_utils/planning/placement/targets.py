@@ -577,7 +577,7 @@ class TargetSearch:
                 break
         best = best or last_resort
         if not best:
-            self._add_reasons_beyond_room(unit, nodes, how, why)
+            self._add_reasons_beyond_room(unit, nodes, why)
             return why
         chosen = min(best, key=lambda item: item[0])[1]
         target = chosen[0].target
@@ -585,9 +585,7 @@ class TargetSearch:
         self._commit_placement(chosen, tuple(others), explain_choice(target, nodes, rank, why))
         return None
 
-    def _add_reasons_beyond_room(
-        self, unit: tuple[Guest, ...], nodes: list[Node], how: How, why: TargetRefusals
-    ) -> None:
+    def _add_reasons_beyond_room(self, unit: tuple[Guest, ...], nodes: list[Node], why: TargetRefusals) -> None:
         """Add what would keep the guest even if there were room, because that is the cause to report."""
         crowded = [node for node in nodes if why.lacks_only_room(node.name)]
         seen: list[tuple[str, ...]] = []

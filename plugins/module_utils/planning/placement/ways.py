@@ -14,7 +14,8 @@ from ...common.quantity import format_duration
 from ...model.cluster.resources import Guest
 from ...model.moves.move import Mode, MoveFacts
 from ...model.verdicts.lifelines import is_lifeline
-from .downtime import power_times, reboot_downtimes
+from .cost import cost_of_migration
+from .downtime import reboot_downtimes
 from .estimate import Rates, estimate_move
 from .placed import PlacedGuest
 from .plan import How
@@ -67,7 +68,7 @@ def reason_to_stay(item: PlacedGuest, policy: Policy, rates: Rates, beside: Sequ
 
 def restart_downtime_s(facts: MoveFacts, rates: Rates) -> float:
     """Return the seconds for which one restart migration keeps its guest down."""
-    return estimate_move(facts, rates).seconds + power_times(facts.state, facts.guest).beyond_move_s
+    return cost_of_migration(facts, estimate_move(facts, rates)).downtime_s
 
 
 def _returns_live(item: PlacedGuest) -> bool:

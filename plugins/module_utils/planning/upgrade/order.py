@@ -97,7 +97,9 @@ def candidate_orders(
     names = sorted(worked, key=natural_sort_key)
     weights = _order_weights(names, found, safe)
     rank = {name: index for index, name in enumerate(policy.order)}
-    last = {name: index for index, name in enumerate((*_ha_master_and_api_host(state), *policy.last))}
+    # The work of the HA master and of the API host has to move when they restart.
+    master = state.ha.master if state.ha is not None else None
+    last = {name: index for index, name in enumerate((master, state.local, *policy.last))}
     classes: dict[int, Class] = {
         index: (rank.get(name, len(rank)), known[name], last.get(name, -1)) for index, name in enumerate(names)
     }
@@ -115,16 +117,6 @@ def candidate_orders(
     head = unique[0]
     unique.sort(key=lambda order: (_count_double_moves(weights, order), order != head))
     return [tuple(names[index] for index in order) for order in unique[:most]]
-
-
-def _ha_master_and_api_host(state: ClusterState) -> tuple[str, ...]:
-    """Return the HA master, then the API host: their work has to move when they restart."""
-    found = []
-    if state.ha is not None and state.ha.master and state.ha.master != state.local:
-        found.append(str(state.ha.master))
-    if state.local:
-        found.append(str(state.local))
-    return tuple(found)
 
 
 def _memory_load(state: ClusterState, name: str) -> float:

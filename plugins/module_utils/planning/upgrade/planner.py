@@ -25,7 +25,6 @@ from ..placement.bounds import seconds_at_least, unavoidable_extra_moves
 from ..placement.budgets import budget_problems
 from ..placement.capacity import NO_MEMORY
 from ..placement.choice import log_choices
-from ..placement.estimate import Rates
 from ..placement.moves import find_node, judge_cluster_scope
 from ..placement.plan import Bounds, Fate, How, Plan, SkippedNode, Stay, StepKind, fingerprint, rounds_of
 from ..placement.policy import Pinned, Policy
@@ -92,17 +91,7 @@ def _best_plan(state: ClusterState, policy: UpgradePolicy, homes: Mapping[int, s
     tries = max(1, min(TRIES, ENOUGH_WORK // max(1, len(state.guests))))
 
     def simulate(order: tuple[str, ...], policy: UpgradePolicy) -> UpgradeSimulation:
-        simulation = UpgradeSimulation(
-            state=state,
-            affinity=affinity,
-            policy=policy,
-            rates=Rates.of(state, policy.judge.thresholds),
-            known=dict(known),
-            goal=goal,
-            safe=set(safe),
-            homes=dict(homes),
-            changes=tuple(policy.judge.changes.values()),
-        )
+        simulation = UpgradeSimulation(state, policy, dict(known), goal=goal, safe=set(safe), homes=dict(homes))
         simulation.run(order, installs)
         return simulation
 
@@ -170,17 +159,8 @@ def plan_renewal(state: ClusterState, policy: UpgradePolicy, returning: Mapping[
 def _simulation_for_moves_only(state: ClusterState, policy: UpgradePolicy) -> UpgradeSimulation:
     """Return a simulation in which guests move and no node is upgraded."""
     known = node_versions(state, releases_only=True)
-    return UpgradeSimulation(
-        state=after_temporary_tasks(state),
-        affinity=Affinity.of(state, policy.judge),
-        policy=policy,
-        rates=Rates.of(state, policy.judge.thresholds),
-        known=known,
-        goal=version_above_all(known),
-        safe=set(),
-        homes=dict(policy.judge.homes),
-        changes=tuple(policy.judge.changes.values()),
-    )
+    homes = dict(policy.judge.homes)
+    return UpgradeSimulation(after_temporary_tasks(state), policy, known, goal=version_above_all(known), homes=homes)
 
 
 def plan_repair(state: ClusterState, policy: Policy, movable: Mapping[int, str] | None = None) -> Plan:
@@ -225,7 +205,7 @@ def _classify_nodes(
     for node in state.nodes:
         needs = policy.needs.get(node.name)
         version = version_of(state, node.name) or "an unknown version"
-        if why := _reason_to_skip(state, node, policy, needs):
+        if why := _reason_to_skip(node, policy, needs):
             left.append(SkippedNode(node.name, why))
         elif needs is not None and not needs.reboot:
             installs.append(node.name)
@@ -238,7 +218,7 @@ def _classify_nodes(
     return restarts, tuple(installs), left
 
 
-def _reason_to_skip(state: ClusterState, node: Node, policy: UpgradePolicy, needs: NodeNeeds | None) -> str:
+def _reason_to_skip(node: Node, policy: UpgradePolicy, needs: NodeNeeds | None) -> str:
     """Return why the node is left alone: offline, not selected or up to date; empty if it is not."""
     if not node.online:
         return f"it is {node.status}"

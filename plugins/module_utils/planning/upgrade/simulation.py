@@ -60,12 +60,12 @@ class UpgradeSimulation:
     """
 
     state: ClusterState
-    affinity: Affinity
     policy: UpgradePolicy
-    rates: Rates
     known: dict[str, Version]
     goal: Version
-    safe: set[str]
+    safe: set[str] = field(default_factory=set)
+    affinity: Affinity = field(init=False)
+    rates: Rates = field(init=False)
     moves: list[Move] = field(default_factory=list)
     steps: list[Step] = field(default_factory=list)
     stays: list[Stay] = field(default_factory=list)
@@ -75,12 +75,17 @@ class UpgradeSimulation:
     """The findings about the shutdowns of the rounds."""
     homes: dict[int, str] = field(default_factory=dict)
     """The node that each guest left first, by VMID."""
-    changes: tuple[GuestChanges, ...] = ()
+    changes: tuple[GuestChanges, ...] = field(init=False)
     """What was changed about those guests so that they could leave."""
     time: float = 0.0
     blind_bytes: int = 0
     least: dict[int, Job] = field(default_factory=dict)
     """The cheapest first move of each guest."""
+
+    def __post_init__(self) -> None:
+        self.affinity = Affinity.of(self.state, self.policy.judge)
+        self.rates = Rates.of(self.state, self.policy.judge.thresholds)
+        self.changes = tuple(self.policy.judge.changes.values())
 
     def run(self, order: tuple[str, ...], installs: tuple[str, ...]) -> None:
         """Simulate all rounds, then the moves for a newer QEMU and the returns of guests.

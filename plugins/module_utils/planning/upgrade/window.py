@@ -93,19 +93,14 @@ def parse_window(max_nodes: int, start_until: str, now: datetime, check_from: st
     :param now: the present time, in the time zone of the cluster.
     :raises Invalid: a time cannot be understood.
     """
-    if not check_from.strip():
-        return _window_from(max_nodes, start_until, now)
-    begins = _parse_time_option("check_from", check_from.strip(), now, passed=timedelta())
-    window = _window_from(max_nodes, start_until, begins)
-    return replace(window, begins=int(begins.timestamp()), begins_text=_format_time(begins))
-
-
-def _window_from(max_nodes: int, start_until: str, now: datetime) -> Window:
-    """Return the window with ``start_until`` read relative to ``now``."""
-    if not start_until.strip():
-        return Window(max_nodes)
-    end = _parse_time_option("start_until", start_until.strip(), now, JUST_PASSED)
-    return Window(max_nodes, int(end.timestamp()), _format_time(end))
+    window, begins = Window(max_nodes), now
+    if check_from.strip():
+        begins = _parse_time_option("check_from", check_from.strip(), now, passed=timedelta())
+        window = replace(window, begins=int(begins.timestamp()), begins_text=_format_time(begins))
+    if start_until.strip():
+        end = _parse_time_option("start_until", start_until.strip(), begins, JUST_PASSED)
+        window = replace(window, until=int(end.timestamp()), until_text=_format_time(end))
+    return window
 
 
 def _format_time(moment: datetime) -> str:
