@@ -10,11 +10,11 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
-from datetime import datetime, timezone
 from typing import Any
 
 from ..model.cluster.access import Access, RoleGrant, Token
 from ..model.cluster.privileges import FEATURES, GROUPS, RECORDS, Lack, Need, base_path, needs_of
+from ..model.records.record import format_utc
 
 ROLES = {
     "/": "cluster",
@@ -31,6 +31,7 @@ ROLES = {
 """The suffix of the role for each path; ``guests`` and ``storages`` are for objects that are granted by name."""
 SINGLE = {"/vms": "guests", "/pool": "guests", "/storage": "storages"}
 SUFFIXES = frozenset({*ROLES.values(), *SINGLE.values()})
+_END_OF_9999 = 253402300799
 
 
 @dataclass(frozen=True, slots=True)
@@ -324,7 +325,9 @@ def format_account(wanted: Account, access: Access) -> str:
     rows = [f"user {wanted.user}"] if access.user else []
     if access.token is not None:
         separation = "privilege separation" if access.token.privsep else "no privilege separation"
-        end = f"expires {_format_expiry(access.token.expire)}" if access.token.expire else "never expires"
+        end = (
+            f"expires {format_utc(min(access.token.expire, _END_OF_9999))}" if access.token.expire else "never expires"
+        )
         comment = f", {access.token.comment}" if access.token.comment else ""
         rows.append(f"token {wanted.token_id}: {separation}, {end}{comment}")
     roles = sorted(item for item in access.roles.items() if wanted.owns(item[0]))
@@ -334,8 +337,3 @@ def format_account(wanted: Account, access: Access) -> str:
         limit = "" if item.propagate else ", not below"
         rows.append(f"acl {item.path}: {item.who} {item.role}{limit}")
     return "".join(f"{row}\n" for row in rows)
-
-
-def _format_expiry(expire: int) -> str:
-    """Return a Unix time as text, at most the end of the year 9999."""
-    return f"{datetime.fromtimestamp(min(expire, 253402300799), timezone.utc):%Y-%m-%d %H:%M} UTC"

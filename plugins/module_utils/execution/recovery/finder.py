@@ -10,8 +10,8 @@ from ...api.errors import Lost
 from ...model.guests.guest_config import GuestConfig
 from ...model.records.recovery import local_disks
 from ...model.storage.disk import Disk, volume_name
+from ...model.verdicts.replica import dataset_of
 from ...model.zfs.datasets import Dataset, NodeDatasets, locked_roots
-from ...planning.recovery.plan import dataset_name
 from .context import Recovery
 from .details import with_details
 from .live_moves import with_live_moves
@@ -67,7 +67,7 @@ class DiskFinder:
     def _dataset_names(self, config: GuestConfig) -> list[str]:
         """Return the dataset names of the guest's local disks on ZFS."""
         state = self._run.state
-        return list(filter(None, (dataset_name(state, disk) for disk in local_disks(config, state.storages))))
+        return list(filter(None, (dataset_of(state, disk.volid) for disk in local_disks(config, state.storages))))
 
     def _is_active(self, node: str, storage: str) -> bool:
         status = self._run.state.storage_on(storage, node)
@@ -77,7 +77,7 @@ class DiskFinder:
         storage = self._run.state.storage(disk.storage or "")
         if storage is None or not storage.on(node):
             return False
-        if name := dataset_name(self._run.state, disk):
+        if name := dataset_of(self._run.state, disk.volid):
             return name in self.datasets(node)
         return self._is_active(node, storage.id) and volume_name(disk.volid) in self._volume_names(node, storage.id)
 

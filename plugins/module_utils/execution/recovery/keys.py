@@ -11,8 +11,9 @@ from ...api.errors import Lost
 from ...common.ignoring import log_ignored
 from ...model.replication.replica_failure import load_key_command
 from ...model.storage.disk import DiskKind
+from ...model.verdicts.replica import dataset_of
 from ...model.zfs.datasets import locked_roots
-from ...planning.recovery.plan import Casualty, dataset_name
+from ...planning.recovery.plan import Casualty
 from .context import Recovery
 
 
@@ -22,7 +23,7 @@ def with_loaded_keys(run: Recovery, items: Iterable[Casualty]) -> list[Casualty]
     found = []
     for item in items:
         node = item.guest.node
-        names = [dataset_name(run.state, disk) for disk in item.config.disks if disk.kind is not DiskKind.UNUSED]
+        names = [dataset_of(run.state, disk.volid) for disk in item.config.disks if disk.kind is not DiskKind.UNUSED]
         try:
             roots = locked_roots(names, datasets(node)) if any(names) else []
         except Lost as error:

@@ -15,9 +15,9 @@ from ...api.task_list import (
 )
 from ...model.guests.guest_config import GuestConfig
 from ...model.records.recovery import held_jobs
+from ...model.verdicts.replica import dataset_of
 from ...model.zfs.datasets import Dataset, NodeDatasets
 from ...planning.recovery.live_move import are_of_one_time, end_of_move
-from ...planning.recovery.plan import dataset_name
 from ...planning.recovery.shutdown import PastTask
 from .context import Recovery
 
@@ -28,7 +28,7 @@ def with_live_moves(
     """Return the datasets of a node, with ``left_at`` on those that a live move has left complete."""
     found = dict(datasets)
     for config in configs:
-        names = ((disk, dataset_name(run.state, disk)) for disk in config.disks if disk.replicable)
+        names = ((disk, dataset_of(run.state, disk.volid)) for disk in config.disks if disk.replicable)
         pairs = [(disk, datasets[name]) for disk, name in names if name in datasets]
         disks = [dataset for _disk, dataset in pairs]
         if config.type != "qemu" or not any(disk.replicated_at and disk.ahead for disk in disks):

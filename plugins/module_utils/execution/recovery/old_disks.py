@@ -18,9 +18,9 @@ from ...common.quantity import format_short_list, format_size, join_with_and
 from ...model.cluster.resources import Guest
 from ...model.ha.manager import MOVING
 from ...model.replication.replica_failure import load_key_command
+from ...model.verdicts.replica import dataset_of
 from ...model.zfs.datasets import Dataset, NodeDatasets, PoolRoom, SpaceNeed, locked_roots, unpin_commands
 from ...planning.recovery.old_disks import Command, OldDisk, drop_reservation_commands, plan_old_disk
-from ...planning.recovery.plan import dataset_name
 from ..volume_gate import require_replica_unused
 from .clones import unused_clones
 from .context import Recovery
@@ -177,7 +177,7 @@ def _require_pools(old: NodeDisks, disks: Sequence[Dataset]) -> None:
 def _replicable(run: Recovery, guest: Guest, disks: Sequence[Dataset]) -> list[Dataset]:
     """Return those of the disks that replication sends."""
     drives = (disk for item in run.read_configs([guest]) for disk in item.config.disks)
-    excluded = {dataset_name(run.state, disk) for disk in drives if not disk.replicable}
+    excluded = {dataset_of(run.state, disk.volid) for disk in drives if not disk.replicable}
     return [disk for disk in disks if disk.name not in excluded]
 
 

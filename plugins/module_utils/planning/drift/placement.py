@@ -36,14 +36,9 @@ def placement_items(found: FoundCluster, rules: Sequence[PlacementRule]) -> Iter
             where.append(f"on {format_short_list(sorted(rule.nodes, key=natural_sort_key))}")
         wanted = f"{format_count(len(rule.guests), 'guest')} {', '.join(where)}"
         if rule_holds_now(found, rule):
-            yield Item(PLACEMENT, rule.name, OK, wanted=wanted, found=wanted)
+            state, text = OK, wanted
         elif rule_holds(found, rule):
-            yield Item(
-                PLACEMENT,
-                rule.name,
-                OK,
-                wanted=wanted,
-                found=f"{describe_violation(rule, found.state)} ({MAINTENANCE})",
-            )
+            state, text = OK, f"{describe_violation(rule, found.state)} ({MAINTENANCE})"
         else:
-            yield Item(PLACEMENT, rule.name, DRIFTED, wanted=wanted, found=describe_violation(rule, found.state))
+            state, text = DRIFTED, describe_violation(rule, found.state)
+        yield Item(PLACEMENT, rule.name, state, wanted=wanted, found=text)

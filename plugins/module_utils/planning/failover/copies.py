@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 from ...checks.finding import Finding
 from ...checks.ha import silent_lrm_finding
 from ...checks.judge import judge_start
+from ...model.cluster.mapping import MAPPING_KINDS
 from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import GuestConfig
 from ...model.moves.move import Mode
@@ -34,11 +35,6 @@ class Start:
     replica: Replica | None = None
     hindrances: tuple[str, ...] = ()
     unknown: tuple[str, ...] = ()
-
-    @property
-    def ok(self) -> bool:
-        """Whether nothing prevents the start, and nothing is unknown."""
-        return not self.problems
 
     @property
     def missing(self) -> tuple[str, ...]:
@@ -101,8 +97,8 @@ class Starts:
 
     def _unread_parts(self, config: GuestConfig, node: str) -> Iterator[str]:
         """Yield a sentence for each part of the snapshot that the check needs, but that was not read."""
-        kinds = {"hostpci": "pci", "usb": "usb", "virtiofs": "dir"}
-        mapped = {f"mappings.{kinds[item.kind]}" for item in config.devices if item.mapping and item.kind in kinds}
+        kinds = (MAPPING_KINDS.get(item.kind) for item in config.devices if item.mapping)
+        mapped = {f"mappings.{kind}" for kind in kinds if kind}
         bridged = {"node_facts.interfaces"} if config.nics else set()
         for part in sorted({"storages", "ha"} | mapped | bridged):
             if not self._state.knows(part, node):

@@ -361,7 +361,7 @@ class Outlooks:
         for node in self.state.nodes:
             if node.online and node.name != item.guest.node:
                 start = self.starts.on(item.guest, node.name)
-                if start.ok:
+                if not start.problems:
                     item.best, item.loss = node.name, 0
                     return
                 problems |= dict.fromkeys(start.problems)

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field, replace
 
 from ...common.propstring import natural_sort_key, parse_int, parse_properties
 from ...common.quantity import format_short_clauses, format_size, join_with_and
+from ...model.cluster.mapping import MAPPING_KINDS
 from ...model.cluster.resources import Guest, Node
 from ...model.cluster.thresholds import Thresholds
 from ...model.guests.guest_config import GuestConfig, parse_guest_config, values_at_start
@@ -34,7 +35,6 @@ RISKS = ("missing-disk", "missing-device", "mixed-times", "no-room", "may-not-st
 CLOUDINIT_BYTES = 6 * 2**20
 """The reservation of a volume of 4 MiB."""
 _NO_DATA = (DiskKind.CDROM, DiskKind.CLOUDINIT, DiskKind.UNUSED)
-_MAPPINGS = {"hostpci": "pci", "usb": "usb", "virtiofs": "dir"}
 _UNFINISHED = {"create": "created", "destroyed": "destroyed"}
 
 
@@ -149,11 +149,6 @@ class RescuePolicy:
 def _resources_to_start(item: Casualty) -> ResourceNeed:
     """Return the memory and devices that a guest needs; nothing if it is not started."""
     return ResourceNeed.to_start(item.guest, item.config) if item.start else ResourceNeed()
-
-
-def dataset_name(state: ClusterState, disk: Disk) -> str:
-    """Return the dataset of a disk on local ZFS, otherwise nothing."""
-    return dataset_of(state, disk.volid)
 
 
 def is_shared(state: ClusterState, disk: Disk) -> bool:
@@ -373,7 +368,7 @@ class RescuePlanner:
             for disk in config.disks
             if disk.kind is DiskKind.CDROM and not disk.empty and not is_shared(state, disk)
         ]
-        drives = (dataset_name(state, disk) for disk in config.disks if disk.kind is DiskKind.CLOUDINIT)
+        drives = (dataset_of(state, disk.volid) for disk in config.disks if disk.kind is DiskKind.CLOUDINIT)
         discard = config.vmid in self.policy.discard
         return Rescue(
             item=item,
@@ -402,7 +397,7 @@ class RescuePlanner:
         replica = self._replica(item, node)
         found = {}
         for disk in disks:
-            dataset = self.datasets[node].get(dataset_name(self.state, disk))
+            dataset = self.datasets[node].get(dataset_of(self.state, disk.volid))
             # The verdict leaves out the saved memory of a VM, which needs a snapshot like any disk.
             if dataset and dataset.replicated_at and item.config.replicates(disk) and replica.has(disk):
                 found[disk.key] = dataset
@@ -414,7 +409,7 @@ class RescuePlanner:
         The address of a device means another one on another node. Paths such as /dev/net/tun mean the same.
         """
         for device in config.devices:
-            mapping = self.state.mapping(_MAPPINGS.get(device.kind, ""), device.mapping or "")
+            mapping = self.state.mapping(MAPPING_KINDS.get(device.kind, ""), device.mapping or "")
             if device.bound and device.kind not in ("dev", "ivshmem") and not (mapping and mapping.on(node)):
                 yield device.key
 
@@ -428,7 +423,7 @@ class RescuePlanner:
         unused = self.unused_clones.get(offer.target, frozenset())
         yield from filter(None, (step.obstacle(offer.target, unused) for step in offer.steps))
         used = (disk for disk in offer.item.config.disks if disk.key not in offer.missing)
-        names = [dataset_name(self.state, disk) for disk in used if disk.kind is not DiskKind.UNUSED]
+        names = [dataset_of(self.state, disk.volid) for disk in used if disk.kind is not DiskKind.UNUSED]
         # Besides the replica, a cloud-init drive needs its key.
         roots = locked_roots(names, self.datasets.get(offer.target, {}))
         if roots:
@@ -466,7 +461,7 @@ class RescuePlanner:
             return True
         ours = {disk.name: disk for disk in offer.disks}
         for disk in offer.item.config.disks:
-            theirs = self.datasets[node].get(dataset_name(self.state, disk))
+            theirs = self.datasets[node].get(dataset_of(self.state, disk.volid))
             if theirs is not None and disk.kind not in _NO_DATA:
                 base = theirs.shared_with(ours.get(theirs.name))
                 if not base or not offer.snapshot or base.time > offer.snapshot.time:

@@ -144,11 +144,9 @@ def _job_state(replica: Replica, age: int | None, interval: int | None, queue: f
     job = replica.job
     if not job.seen:
         return JobState.UNKNOWN
-    if age is None and replica.broken:
+    if replica.broken and (age is None or not job.last_sync):
         return JobState.FAILING
     if not job.last_sync:
-        if replica.broken:
-            return JobState.FAILING
         return JobState.NEVER if job.disabled or (job.last_try and not job.running) else JobState.PENDING
     if age is None:
         return JobState.NEVER if replica.synced_at == 0 else JobState.UNKNOWN
