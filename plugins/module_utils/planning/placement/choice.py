@@ -65,6 +65,8 @@ def _describe_advantage(best: Rank, second: Rank) -> str:
         return "it has a replica"
     if best.grade.breaches != second.grade.breaches:
         return "it keeps more placement rules and backups"
+    if best.grade.incomplete_replicas != second.grade.incomplete_replicas:
+        return "its replica is complete"
     if best.grade.unhealthy_pool != second.grade.unhealthy_pool:
         return "its pool is healthy"
     if best.saturated != second.saturated:
