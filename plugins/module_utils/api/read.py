@@ -23,6 +23,13 @@ from .session import Session
 ANALYZE = "/cluster/jobs/schedule-analyze"
 
 
+def get_or_none(session: Session, path: str, params: dict[str, Any] | None = None, fresh: float = 0.0) -> Any:
+    """Return an answer that the work can do without; None if it is refused, or does not come."""
+    with ignoring(ApiError):
+        return session.get(path, params, fresh=fresh)
+    return None
+
+
 def storages(session: Session) -> list[Storage]:
     """Return how the storages of the cluster are defined, as it was within the last minute."""
     return [parse_storage(row) for row in session.get("/storage", fresh=60.0) or ()]

@@ -8,10 +8,9 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ..common.ignoring import ignoring
 from ..model.replication.jobs import ReplicationJob
 from ..model.replication.replica_failure import JobFailure, explain_failure
-from .errors import ApiError
+from .read import get_or_none
 from .session import Session
 from .tasks import explain_error
 
@@ -23,10 +22,8 @@ _SENDING = re.compile(r"(?:full|incremental) sync '(\S+)'")
 
 def read_job_log(session: Session, job: ReplicationJob, start: int = 0) -> list[str]:
     """Return the log after ``start`` lines; none if it cannot be read, or before the first run."""
-    with ignoring(ApiError):
-        rows = session.get(f"/nodes/{job.source}/replication/{job.id}/log", {"start": start, "limit": MOST_LINES})
-        return log_lines(row for row in rows or () if int(row.get("n", start + 1)) > start)
-    return []
+    rows = get_or_none(session, f"/nodes/{job.source}/replication/{job.id}/log", {"start": start, "limit": MOST_LINES})
+    return log_lines(row for row in rows or () if int(row.get("n", start + 1)) > start)
 
 
 def log_lines(rows: Iterable[Mapping[str, Any]]) -> list[str]:

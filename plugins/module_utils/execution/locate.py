@@ -6,9 +6,9 @@ from __future__ import annotations
 
 import re
 
-from ..api.errors import ApiError, Invalid, NodeUnreachable, NotFound
+from ..api.errors import Invalid, NodeUnreachable, NotFound
+from ..api.read import get_or_none
 from ..api.session import Session
-from ..common.ignoring import ignoring
 from ..common.quantity import format_short_list
 from ..common.spelling import match_ignoring_case, suggest_name, unknown_node_message
 from ..inputs.guests import single_guests
@@ -58,16 +58,13 @@ def read_resources(session: Session, fresh: float = 0.0) -> Resources:
 
 
 def _has_just_booted(session: Session) -> bool:
-    with ignoring(ApiError):
-        return int(session.get("/nodes/localhost/status").get("uptime", BOOTED)) < BOOTED
-    return False
+    status = get_or_none(session, "/nodes/localhost/status") or {}
+    return int(status.get("uptime", BOOTED)) < BOOTED
 
 
 def is_node_offline(session: Session, node: str) -> bool:
     """Return whether the cluster lists a node as offline; False if the list cannot be read."""
-    with ignoring(ApiError):
-        return any(row["node"] == node and row.get("status") == "offline" for row in session.get("/nodes"))
-    return False
+    return any(row["node"] == node and row.get("status") == "offline" for row in get_or_none(session, "/nodes") or ())
 
 
 def find_guest(seen: Resources, wanted: str) -> Guest:

@@ -7,9 +7,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-from ..api.errors import ApiError
+from ..api.read import get_or_none
 from ..api.session import Session
-from ..common.ignoring import ignoring
 from ..model.cluster.resources import Guest
 from ..model.ha.manager import MOVING
 from ..model.records.record import WorkRecord
@@ -38,11 +37,9 @@ def due_guests(session: Session, guests: Iterable[Guest], owed: Owed, work: Work
 
 def _runs_now(session: Session, guest: Guest) -> bool:
     """Return whether the guest's node reports it as running and not moving."""
-    with ignoring(ApiError):
-        current = session.get(f"{guest.path}/status/current")
-        is_moving = current.get("lock") == "migrate" or (current.get("ha") or {}).get("state") in MOVING
-        return current.get("status") == "running" and not is_moving
-    return False
+    current = get_or_none(session, f"{guest.path}/status/current") or {}
+    is_moving = current.get("lock") == "migrate" or (current.get("ha") or {}).get("state") in MOVING
+    return current.get("status") == "running" and not is_moving
 
 
 def describe_skipped_hooks(node: str, owed: Owed, guests: Iterable[Guest] = ()) -> str:

@@ -10,9 +10,8 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from ...api import read
-from ...api.errors import ApiError, Conflict, MobilityError, NotFound, TaskFailed
+from ...api.errors import Conflict, MobilityError, NotFound, TaskFailed
 from ...api.session import Session
-from ...common.ignoring import ignoring
 from ...model.cluster.resources import Guest
 from ...model.guests.boot import SYSTEM_READS, found_no_system
 from ...model.replication.jobs import ReplicationJob
@@ -107,10 +106,8 @@ class GuestDrill:
 
     def _original_reads_and_writes(self) -> bool:
         """Whether the VM itself is known not to be a small or read-only system, whose boot looks like a hang."""
-        with ignoring(ApiError):
-            status = self.site.session.get(f"{self.item.guest.path}/status/current")
-            return int(status.get("diskread") or 0) >= SYSTEM_READS and int(status.get("diskwrite") or 0) > 0
-        return False
+        status = read.get_or_none(self.site.session, f"{self.item.guest.path}/status/current") or {}
+        return int(status.get("diskread") or 0) >= SYSTEM_READS and int(status.get("diskwrite") or 0) > 0
 
     def _run_in_container(self, command: str) -> None:
         item = self.item

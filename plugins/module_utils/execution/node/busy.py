@@ -62,9 +62,8 @@ def _serves_storage(session: Session, node: Mapping[str, Any]) -> bool:
     storages = [storage for storage in read.storages(session) if storage.server]
     names = [str(node["name"]), str(node.get("ip") or "")]
     if storages:
-        with ignoring(ApiError):
-            interfaces = parse_interfaces(session.get(f"/nodes/{node['name']}/network", fresh=60.0) or ())
-            names += [address for interface in interfaces for address in interface.addresses]
+        interfaces = parse_interfaces(read.get_or_none(session, f"/nodes/{node['name']}/network", fresh=60.0) or ())
+        names += [address for interface in interfaces for address in interface.addresses]
     return any(is_served_by(storage, names) for storage in storages)
 
 

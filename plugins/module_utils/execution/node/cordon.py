@@ -6,13 +6,13 @@ from __future__ import annotations
 
 from functools import partial
 
-from ...api.errors import ApiError, Blocked
+from ...api.errors import Blocked
+from ...api.read import get_or_none
 from ...api.session import Session
 from ...api.task_list import (
     cluster_tasks,
 )
 from ...checks.nodes import STOP_ALL, cordoned_finding, shutting_down_finding
-from ...common.ignoring import log_ignored
 from ...model.records.record import cordoned_nodes
 from ...work.record import Records
 from ..locate import find_node, read_resources
@@ -46,11 +46,7 @@ def require_not_stopping(session: Session, node: str) -> None:
 
     :raises Blocked: the node is being shut down. Nothing is raised if that cannot be read.
     """
-    try:
-        listed = cluster_tasks(partial(session.get, fresh=TASKS_FRESH_S))
-    except ApiError as error:
-        log_ignored(error)
-        return
+    listed = cluster_tasks(partial(get_or_none, session, fresh=TASKS_FRESH_S))
     if listed.on_node(node).of_type(STOP_ALL).running():
         finding = shutting_down_finding(node)
         raise Blocked(f"{finding.message} ({finding.id}); {finding.remedy}.", findings=[finding.as_dict()])

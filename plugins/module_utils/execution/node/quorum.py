@@ -6,9 +6,9 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
-from typing import Any
 
-from ...api.errors import ApiError, MobilityError
+from ...api.errors import MobilityError
+from ...api.read import get_or_none
 from ...api.session import Session
 from ...common.ignoring import ignoring
 from ...common.propstring import natural_sort_key, parse_bool
@@ -38,7 +38,7 @@ def has_quorum(session: Session) -> bool:
 
 def read_votes(session: Session, nodes: Collection[str]) -> Votes:
     """Read the votes with two requests. What cannot be read is unknown."""
-    return parse_votes(nodes, _get_or_none(session, "/cluster/config/nodes"), _get_or_none(session, QDEVICE))
+    return parse_votes(nodes, get_or_none(session, "/cluster/config/nodes"), get_or_none(session, QDEVICE))
 
 
 def quorum_losses(
@@ -90,12 +90,6 @@ def quorum_losses(
     return found
 
 
-def _get_or_none(session: Session, path: str) -> Any:
-    with ignoring(ApiError):
-        return session.get(path)
-    return None
-
-
 def _spare_votes_by_corosync(
     session: Session, host: Host | None, absent: Collection[str], counted: Votes
 ) -> int | None:
@@ -117,7 +111,7 @@ def _qdevice_connected_everywhere(session: Session) -> bool:
     states = []
     for _host in session.connection.hosts[1:]:
         session.rotate()
-        states.append((_get_or_none(session, QDEVICE) or {}).get("State"))
+        states.append((get_or_none(session, QDEVICE) or {}).get("State"))
     session.rotate()
     return all(state == "Connected" for state in states)
 
@@ -138,7 +132,7 @@ def _quorum_remedy(counted: Votes, offline: Collection[str], without: Collection
 
 def _has_watchdogs(session: Session, remaining: Collection[str]) -> bool:
     """Whether a remaining node has an armed watchdog, or gets one with the HA guests of the others."""
-    answer = _get_or_none(session, "/cluster/ha/status/manager_status")
+    answer = get_or_none(session, "/cluster/ha/status/manager_status")
     if answer is None:
         return True
     manager = answer.get("manager_status") or {}

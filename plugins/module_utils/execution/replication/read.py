@@ -310,7 +310,6 @@ def _longest_gap_s(session: Session, schedule: str, now: int | None, offset: int
 
 def read_time_and_utc_offset(session: Session, node: str) -> tuple[int | None, int]:
     """Return a node's Unix time and its UTC offset in seconds; None and 0 without Sys.Audit on it."""
-    with ignoring(ApiError):
-        row = session.get(f"/nodes/{node}/time")
+    if row := read.get_or_none(session, f"/nodes/{node}/time"):
         return int(row["time"]), int(row.get("localtime", row["time"])) - int(row["time"])
     return None, 0

@@ -4,9 +4,8 @@
 
 from __future__ import annotations
 
-from ...api.errors import ApiError
+from ...api.read import get_or_none
 from ...api.session import Session
-from ...common.ignoring import log_ignored
 from ...model.cluster.resources import Guest
 
 
@@ -33,10 +32,8 @@ class AgentAddresses:
         return self._found[guest.vmid]
 
     def _read(self, guest: Guest) -> frozenset[str] | None:
-        try:
-            answer = self._session.get(f"{guest.path}/agent/network-get-interfaces") or {}
-        except ApiError as error:
-            log_ignored(error)
+        answer = get_or_none(self._session, f"{guest.path}/agent/network-get-interfaces")
+        if answer is None:
             return None
         interfaces = answer.get("result")
         if not isinstance(interfaces, list):

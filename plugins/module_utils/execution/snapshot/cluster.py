@@ -10,13 +10,11 @@ from functools import partial
 from statistics import median_low
 from typing import Any
 
-from ...api.errors import ApiError
-from ...api.read import cluster_time
+from ...api.read import cluster_time, get_or_none
 from ...api.task_list import (
     TaskList,
     cluster_tasks,
 )
-from ...common.ignoring import ignoring
 from ...common.propstring import parse_bool, parse_int
 from ...model.cluster.mapping import ResourceMapping, parse_resource_mapping
 from ...model.cluster.move_failure import FailedMove
@@ -297,10 +295,9 @@ class ClusterReading:
             answers = node in self._online and node not in self.reader.dead
             if newest - written <= _SILENT_S or not answers or not (written or ha.services):
                 continue
-            with ignoring(ApiError):
-                now = parse_int(self.reader.session(probe=True).get(f"/nodes/{node}/time") or {}, "time")
-                if now - written > _SILENT_S:
-                    yield node
+            now = parse_int(get_or_none(self.reader.session(probe=True), f"/nodes/{node}/time") or {}, "time")
+            if now - written > _SILENT_S:
+                yield node
 
     def _read_ha_config(self) -> None:
         rows = self.reader.get("ha", "/cluster/ha/resources")

@@ -11,9 +11,8 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from functools import partial
 
-from ...api.errors import ApiError
+from ...api.read import get_or_none
 from ...api.session import Session
-from ...common.ignoring import ignoring
 from ...model.guests.guest_config import GuestConfig
 from ...model.moves.disk_move import StoragePlace
 from ...model.storage.storage_types import ZFS
@@ -23,11 +22,9 @@ from .pool_health import FRESH, read_thin_metadata, recent_health
 from .reader import Reader
 
 
-def read_layout(session: Session, node: str, dataset: str) -> Layout:
-    """Return the vdev layout of the pool that holds a dataset; empty if it cannot be read."""
-    with ignoring(ApiError):
-        return layout_of_tree(session.get(f"/nodes/{node}/disks/zfs/{dataset.partition('/')[0]}", fresh=60.0) or {})
-    return ()
+def read_layout(session: Session, node: str, pool: str) -> Layout:
+    """Return the vdev layout of a pool; empty if it cannot be read."""
+    return layout_of_tree(get_or_none(session, f"/nodes/{node}/disks/zfs/{pool}", fresh=FRESH) or {})
 
 
 def with_layouts(session: Session, node: str, places: Mapping[str, StoragePlace], size: int) -> dict[str, StoragePlace]:

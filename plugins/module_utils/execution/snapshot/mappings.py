@@ -8,8 +8,7 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import replace
 from functools import partial
 
-from ...api.errors import ApiError
-from ...common.ignoring import ignoring
+from ...api.read import get_or_none
 from ...model.cluster.mapping import MAPPING_KINDS, ResourceMapping, parse_mapping_error
 from ...model.guests.guest_config import GuestConfig
 from .reader import Reader
@@ -41,7 +40,6 @@ class MappingReading:
         )
 
     def _read(self, kind: str, node: str) -> None:
-        with ignoring(ApiError):
-            for row in self._reader.session().get(f"/cluster/mapping/{kind}", {"check-node": node}) or ():
-                if (kind, row["id"]) in self._errors and (error := parse_mapping_error(row)):
-                    self._errors[kind, row["id"]][node] = error
+        for row in get_or_none(self._reader.session(), f"/cluster/mapping/{kind}", {"check-node": node}) or ():
+            if (kind, row["id"]) in self._errors and (error := parse_mapping_error(row)):
+                self._errors[kind, row["id"]][node] = error

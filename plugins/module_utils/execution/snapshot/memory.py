@@ -9,9 +9,8 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from ...api.errors import ApiError
+from ...api.read import get_or_none
 from ...common.grouped import group_by_key
-from ...common.ignoring import ignoring
 from ...model.cluster.memory import estimate_vm_memory, own_need, used_beside
 from ...model.cluster.node_facts import NodeFacts
 from ...model.cluster.resources import Guest, with_least_memory
@@ -58,7 +57,5 @@ def _read_zfs_cache(reader: Reader, facts: NodeFacts) -> int | None:
         return None
     if (facts.uptime or 0) < _STATISTICS_LAG_S:
         return 0
-    with ignoring(ApiError):
-        rows = reader.session().get(f"/nodes/{facts.name}/rrddata", {"timeframe": "hour"}) or []
-        return next((int(row["arcsize"]) for row in reversed(rows) if row.get("arcsize") is not None), None)
-    return None
+    rows = get_or_none(reader.session(), f"/nodes/{facts.name}/rrddata", {"timeframe": "hour"}) or []
+    return next((int(row["arcsize"]) for row in reversed(rows) if row.get("arcsize") is not None), None)

@@ -17,13 +17,13 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from ...api.errors import ApiError, MobilityError, NotFound
-from ...api.read import cluster_time
+from ...api.errors import MobilityError, NotFound
+from ...api.read import cluster_time, get_or_none
 from ...api.session import Session
 from ...checks.migration_network import is_in_doubt, node_network
 from ...checks.network import doubtful_bridges, sample_guests_by_nic
 from ...common.grouped import group_by_key
-from ...common.ignoring import ignoring, log_ignored
+from ...common.ignoring import log_ignored
 from ...model.cluster.node_facts import NodeFacts
 from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import parse_guest_config
@@ -179,9 +179,8 @@ class NetworkInquiry:
         found: dict[str, tuple[str, ...]] = {}
 
         def read(node: str) -> None:
-            with ignoring(ApiError):
-                listed = parse_interfaces(reader.session().get(f"/nodes/{node}/network", {"type": "fabric"}) or ())
-                found[node] = tuple(prefix for item in listed if item.type == "fabric" for prefix in item.addresses)
+            listed = parse_interfaces(get_or_none(reader.session(), f"/nodes/{node}/network", {"type": "fabric"}) or ())
+            found[node] = tuple(prefix for item in listed if item.type == "fabric" for prefix in item.addresses)
 
         reader.each([partial(read, facts.name) for facts in self._unverified_facts() if self._may_lack_address(facts)])
         self._add_evidence("fabrics", found)
@@ -212,9 +211,7 @@ class NetworkInquiry:
         """
 
         def read(node: str) -> None:
-            report = ""
-            with ignoring(ApiError):
-                report = str(reader.session_for_one_try().get(f"/nodes/{node}/report"))
+            report = str(get_or_none(reader.session_for_one_try(), f"/nodes/{node}/report") or "")
             self._cache_links(_REPORT, node, links_in_report(report))
 
         reader.each([partial(read, node) for node in self._not_asked_lately(_REPORT, nodes)])
@@ -244,8 +241,7 @@ class NetworkInquiry:
             for guest in unread[:MOST_GUESTS]:
                 if wanted <= used:
                     break
-                with ignoring(ApiError):
-                    answer = reader.session().get(f"{guest.path}/config", {"current": 1})
+                if answer := get_or_none(reader.session(), f"{guest.path}/config", {"current": 1}):
                     used |= {nic.bridge for nic in parse_guest_config(guest.vmid, guest.type, node, answer).nics}
             found[node] = {name for name in wanted if name in used and self.state.interface(node, name) is None}
 

@@ -12,9 +12,8 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
 from functools import partial
 
-from ...api.errors import ApiError
+from ...api.read import get_or_none
 from ...api.session import Session
-from ...common.ignoring import ignoring
 from ...common.propstring import parse_int
 from ...model.storage.storage_types import LVM_THIN, ZFS
 from ...model.storage.storages import Storage, StorageStatus, ThinMetadata
@@ -26,10 +25,8 @@ FRESH = 60.0
 
 def read_health(session: Session, node: str) -> dict[str, str]:
     """Return the health of each pool of a node, by its name."""
-    with ignoring(ApiError):
-        rows = session.get(f"/nodes/{node}/disks/zfs") or ()
-        return {str(row.get("name")): str(row["health"]) for row in rows if row.get("health")}
-    return {}
+    rows = get_or_none(session, f"/nodes/{node}/disks/zfs") or ()
+    return {str(row.get("name")): str(row["health"]) for row in rows if row.get("health")}
 
 
 def recent_health(session: Session, node: str) -> dict[str, str]:
@@ -44,14 +41,12 @@ def recent_health(session: Session, node: str) -> dict[str, str]:
 
 def read_thin_metadata(session: Session, node: str, fresh: float = 0.0) -> dict[str, ThinMetadata]:
     """Return the metadata of each thin pool of a node, by a name such as ``pve/data``."""
-    with ignoring(ApiError):
-        rows = session.get(f"/nodes/{node}/disks/lvmthin", fresh=fresh) or ()
-        return {
-            f"{row.get('vg')}/{row.get('lv')}": ThinMetadata(size, parse_int(row, "metadata_used"))
-            for row in rows
-            if (size := parse_int(row, "metadata_size"))
-        }
-    return {}
+    rows = get_or_none(session, f"/nodes/{node}/disks/lvmthin", fresh=fresh) or ()
+    return {
+        f"{row.get('vg')}/{row.get('lv')}": ThinMetadata(size, parse_int(row, "metadata_used"))
+        for row in rows
+        if (size := parse_int(row, "metadata_size"))
+    }
 
 
 class PoolHealthReading:

@@ -18,8 +18,9 @@ from types import TracebackType
 from typing import Any
 
 from ...api.errors import ApiError, NodeUnreachable, NotFound, NotImplementedByRelease, PermissionDenied
+from ...api.read import get_or_none
 from ...api.session import Session
-from ...common.ignoring import ignoring, log_ignored
+from ...common.ignoring import log_ignored
 from ...model.cluster.unknown import REPORTED, Cause, Unknown
 
 WORKERS = 8
@@ -160,7 +161,8 @@ class Reader:
         except NodeUnreachable as error:
             if node is None:
                 raise
-            if "/storage" in path and self._is_alive(node):
+            # For each storage that is not online, a list of storages takes ten seconds. The node may be alive.
+            if "/storage" in path and get_or_none(self.session(probe=True), f"/nodes/{node}/version"):
                 why = f"{node} does not answer in time: a storage is slow, or does not respond."
                 self.missing(part, why, Cause.SLOW_STORAGE, node=node)
                 return None
@@ -184,15 +186,6 @@ class Reader:
                 raise
             log_ignored(error)
         return self.session(probe).get(path, params)
-
-    def _is_alive(self, node: str) -> bool:
-        """Return whether a node answers at all.
-
-        For each storage that is not online, a list of storages takes ten seconds.
-        """
-        with ignoring(ApiError):
-            return bool(self.session(True).get(f"/nodes/{node}/version"))
-        return False
 
 
 def _describe_error(error: ApiError) -> str:

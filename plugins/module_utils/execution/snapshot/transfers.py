@@ -9,7 +9,7 @@ from collections.abc import Collection, Mapping
 from functools import partial
 from typing import Any
 
-from ...api.errors import ApiError
+from ...api.read import get_or_none
 from ...api.replication_log import read_job_log
 from ...api.task_list import (
     MIGRATIONS,
@@ -18,7 +18,6 @@ from ...api.task_list import (
     cluster_tasks,
 )
 from ...common.grouped import group_by_key
-from ...common.ignoring import ignoring
 from ...model.replication.jobs import ReplicationJob, parse_replication_job
 from .reader import Reader
 
@@ -91,6 +90,4 @@ class TransferReading:
                 self.reached.add((state.target, match[1]))
 
     def _get_rows_or_empty(self, path: str, params: dict[str, Any] | None = None) -> list[Mapping[str, Any]]:
-        with ignoring(ApiError):
-            return list(self._reader.session().get(path, params) or ())
-        return []
+        return list(get_or_none(self._reader.session(), path, params) or ())

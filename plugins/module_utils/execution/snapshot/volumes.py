@@ -12,20 +12,17 @@ The same lists have the true size of disks whose configured size a target would 
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from functools import partial
 
-from ...api.errors import ApiError
+from ...api.read import get_or_none
 from ...common.propstring import parse_int
 from ...model.guests.guest_config import GuestConfig
 from ...model.storage.disk import DiskKind, owner_of, volume_name
 from ...model.storage.storage_types import COARSEST_ROUNDING
 from ...model.storage.storages import DISK_CONTENT, SeenVolume, Storage, StorageStatus, accepted_disk_content
 from .reader import Reader
-
-log = logging.getLogger(__name__)
 
 Place = tuple[str, str]
 """A storage, and a kind of content."""
@@ -171,8 +168,4 @@ class VolumeReading:
         storage = volid.partition(":")[0]
         if self._defined[storage].type != "lvm":
             return False
-        try:
-            return bool(self.reader.session().get(f"/nodes/{node}/storage/{storage}/content/{volid}"))
-        except ApiError as error:
-            log.debug("%s is not on %s: %s", volid, node, error)
-            return False
+        return bool(get_or_none(self.reader.session(), f"/nodes/{node}/storage/{storage}/content/{volid}"))
