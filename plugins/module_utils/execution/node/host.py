@@ -9,16 +9,20 @@ import re
 import secrets
 import shlex
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from typing import TypeVar
 
-from ...api.errors import ApiError, MobilityError, NodeUnreachable, TaskFailed
+from ...api.errors import ApiError, MobilityError, NodeUnreachable, NotFound, TaskFailed
 from ...api.session import Session
-from ...common.ignoring import ignoring
+from ...common.ignoring import ignoring, log_ignored
 from .identity import WHO_ARE_YOU, identify_node
 from .shell import ssh_command_to_node
 
 Argv = Sequence[str]
+Value = TypeVar("Value")
+FAILED_LOGINS = 2
+"""The number of failed logins after which no further node is tried: each may cost the timeout of SSH."""
 BATCH = 20
 """The most commands in one round trip. A script has to fit into one argument."""
 log = logging.getLogger(__name__)
@@ -170,6 +174,20 @@ def fall_back_to_shell(
             raise TaskFailed(f"{problem.message} Fix that, and run this again.", **problem.details) from None
         refusal.message += f" The shell of a node cannot be used instead: {problem.message}"
         raise refusal from None
+
+
+def ask_nodes(session: Session, nodes: Iterable[str], ask: Callable[[Host, str], Value]) -> Iterator[tuple[str, Value]]:
+    """Yield each node whose shell answers, with the value of ``ask`` for that shell and the node's name."""
+    failures = 0
+    for node in nodes:
+        if session.host_of is None or failures == FAILED_LOGINS:
+            return
+        try:
+            yield node, ask(session.host_of(session, node), node)
+        except MobilityError as error:
+            log_ignored(error)
+            # A node that the inventory lacks has cost no time.
+            failures += not isinstance(error, NotFound)
 
 
 def usable_host(host: Host | None, session: Session) -> Host | None:

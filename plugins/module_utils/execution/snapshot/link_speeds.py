@@ -5,14 +5,13 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from itertools import islice
 
-from ...api.errors import MobilityError, NotFound
 from ...api.session import Session
 from ...checks.links import migration_ports
-from ...common.ignoring import log_ignored
 from ...model.state import ClusterState
+from ..node.host import Host, Output, ask_nodes
 from ..node.links import parse_port_speed
-from .replicas import FAILED_LOGINS
 
 MOST_NODES = 4
 """The nodes of a cluster are mostly wired alike, and each costs a login."""
@@ -23,25 +22,17 @@ def with_link_speeds(session: Session, state: ClusterState, first: str = "") -> 
 
     :param first: a node that is asked in any case, such as the source of all moves.
     """
-    if session.host_of is None:
-        return state
+
+    def read_ports(host: Host, node: str) -> list[Output]:
+        return host.run(*(("ethtool", port) for port in migration_ports(state, node)))
+
+    nodes = sorted(state.nodes, key=lambda item: item.name != first)
+    wired = (node.name for node in nodes if node.online and migration_ports(state, node.name))
     speeds: dict[str, int] = {}
-    asked = failures = 0
-    for node in sorted(state.nodes, key=lambda item: item.name != first):
-        ports = migration_ports(state, node.name) if node.online else ()
-        if asked == MOST_NODES or failures == FAILED_LOGINS or not ports:
-            continue
-        try:
-            outputs = session.host_of(session, node.name).run(*(("ethtool", port) for port in ports))
-        except MobilityError as error:
-            log_ignored(error)
-            # A node that the inventory lacks has cost no time.
-            failures += not isinstance(error, NotFound)
-            continue
-        asked += 1
+    for name, outputs in islice(ask_nodes(session, wired, read_ports), MOST_NODES):
         # A migration is one connection, and goes through one port of a bond.
         if known := [mbit for output in outputs if (mbit := parse_port_speed(output.text))]:
-            speeds[node.name] = min(known)
+            speeds[name] = min(known)
     if not speeds:
         return state
     facts = (

@@ -17,21 +17,19 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from ...api.errors import MobilityError, NotFound
 from ...api.read import cluster_time, get_or_none
 from ...api.session import Session
 from ...checks.migration_network import is_in_doubt, node_network
 from ...checks.network import doubtful_bridges, sample_guests_by_nic
 from ...common.grouped import group_by_key
-from ...common.ignoring import log_ignored
 from ...model.cluster.node_facts import NodeFacts
 from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import parse_guest_config
 from ...model.network.interfaces import parse_interfaces
 from ...model.network.kernel_network import KernelLink, links_in_report, merge_with_kernel_links, parse_kernel_links
 from ...model.state import ClusterState
+from ..node.host import ask_nodes
 from .reader import Reader
-from .replicas import FAILED_LOGINS
 from .transfers import TransferReading
 
 log = logging.getLogger(__name__)
@@ -187,21 +185,10 @@ class NetworkInquiry:
 
     def ask_shells(self, nodes: Collection[str]) -> None:
         """Add the interfaces that the kernels of the nodes report through their shells."""
-        host_of = self._session.host_of
-        if host_of is None:
-            return
-        failures = 0
-        for node in self._not_asked_lately(_SHELL, nodes):
-            text = ""
-            try:
-                if failures < FAILED_LOGINS:
-                    text = host_of(self._session, node).read(*LIST_ADDRESSES)
-            except NotFound as error:
-                log_ignored(error)
-            except MobilityError as error:
-                log_ignored(error)
-                failures += 1
-            self._cache_links(_SHELL, node, parse_kernel_links(text))
+        due = self._not_asked_lately(_SHELL, nodes)
+        texts = dict(ask_nodes(self._session, due, lambda host, _node: host.read(*LIST_ADDRESSES)))
+        for node in due:
+            self._cache_links(_SHELL, node, parse_kernel_links(texts.get(node, "")))
         self._add_kernel_links(_SHELL, nodes)
 
     def read_reports(self, reader: Reader, nodes: Collection[str]) -> None:

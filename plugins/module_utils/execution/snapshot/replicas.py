@@ -13,11 +13,11 @@ from dataclasses import replace
 from functools import partial
 
 from ...api import read
-from ...api.errors import ApiError, MobilityError, NotFound
+from ...api.errors import ApiError, MobilityError
 from ...api.replication_log import MOST_LINES, cause_in_log, log_lines
 from ...api.session import Session
 from ...common.grouped import group_by_key
-from ...common.ignoring import ignoring, log_ignored
+from ...common.ignoring import ignoring
 from ...model.replication.jobs import ReplicationJob
 from ...model.replication.replica_evidence import LoggedVolumes, ReplicaEvidence, logged_volumes
 from ...model.state import ClusterState
@@ -25,12 +25,10 @@ from ...model.storage.disk import volume_name
 from ...model.storage.storage_types import ZFS
 from ...model.verdicts.replica import judge_replica, replicated_disks
 from ...model.zfs.datasets import NodeDatasets, list_datasets_command, parse_datasets
-from ..node.host import Host
+from ..node.host import Host, ask_nodes
 from ..rights import Rights, read_rights, recent_rights
 from .reader import Reader
 
-FAILED_LOGINS = 2
-"""The number of failed logins after which no further node is tried: each may cost the timeout of SSH."""
 _NO_SUCH_DATASET = re.compile(r"does not exist|no such pool")
 
 
@@ -90,21 +88,10 @@ def read_datasets(host: Host, state: ClusterState) -> NodeDatasets:
 
 def _read_all_datasets(session: Session, state: ClusterState, names: Collection[str]) -> dict[str, NodeDatasets]:
     """Return the datasets of those nodes that have a shell that answers."""
-    found: dict[str, NodeDatasets] = {}
-    if session.host_of is None or not any(storage.type == ZFS for storage in state.storages):
-        return found
-    failures = 0
-    for node in state.nodes:
-        if node.name not in names or not node.online or failures >= FAILED_LOGINS:
-            continue
-        try:
-            found[node.name] = read_datasets(session.host_of(session, node.name), state)
-        except NotFound as error:
-            log_ignored(error)
-        except MobilityError as error:
-            log_ignored(error)
-            failures += 1
-    return found
+    if not any(storage.type == ZFS for storage in state.storages):
+        return {}
+    online = [node.name for node in state.nodes if node.name in names and node.online]
+    return dict(ask_nodes(session, online, lambda host, _node: read_datasets(host, state)))
 
 
 def read_target_volumes(
