@@ -31,9 +31,8 @@ from ...planning.imports import plan_new_vm, without_identity
 from ...work.record import Records
 from ..locate import find_node, read_resources
 from ..node.cordon import require_in_service, require_uncordoned
-from ..snapshot.layouts import with_thin_metadata
 from ..snapshot.networks import bridges_of
-from ..snapshot.pool_health import recent_health
+from ..snapshot.pools import recent_health, with_thin_metadata
 from .existing import ImportedVm, ImportedVms, why_disks_may_be_outdated
 from .request import ImportRequest
 from .sources import FRESH, SourceCatalog, source_matches_name, unreadable_disks

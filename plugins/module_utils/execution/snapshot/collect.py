@@ -9,7 +9,7 @@ another node, or a guest has a VNC clipboard. A local storage with cloud-init dr
 for each node, and so is one with unused disks or disks of stopped or HA guests, for their nodes. A guest with snapshots
 costs 1 more, and 1 for each snapshot. Nodes and guests alone are 1 request. Ceph is 7 more where the nodes run it.
 A storage with inserted ISOs is 1 more for the nodes of their VMs. See also :mod:`networks`, :mod:`mappings`,
-:mod:`memory`, :mod:`replicas`, :mod:`usage`, :mod:`layouts`, :mod:`pool_health`, :mod:`failures` and ``FEW_GUESTS``.
+:mod:`memory`, :mod:`replicas`, :mod:`usage`, :mod:`pools`, :mod:`failures` and ``FEW_GUESTS``.
 
 A guest that moves while it is being read is looked up again, once; one that vanishes is left out.
 """
@@ -40,13 +40,12 @@ from .discs import DiscReading
 from .guest_times import GuestTimesReading
 from .guests import GuestReading
 from .history import HistoryReading
-from .layouts import LayoutReading
 from .mappings import MappingReading
 from .memory import memory_fields
 from .networks import with_network_evidence
 from .nodes import NodeReading
 from .offsite import offsite_places_with_moves
-from .pool_health import PoolHealthReading
+from .pools import PoolReading
 from .reader import Reader
 from .replicas import with_evidence_for_plans
 from .usage import UsageReading
@@ -187,15 +186,14 @@ def _read_fields(
             volumes.verify_isos(config)
     later += volumes.steps(nodes.storages)
     usage = UsageReading(reader, cluster)
-    layouts = LayoutReading(reader, cluster.storages)
-    health = PoolHealthReading(reader, cluster.storages)
+    pools = PoolReading(reader, cluster.storages)
     if for_moves or wanted.space:
         later += usage.steps(configs.found.values(), nodes.storages)
-        later += layouts.steps(configs.found.values() if "guest_configs" in parts else None, nodes.storages)
+        later += pools.layout_steps(configs.found.values() if "guest_configs" in parts else None, nodes.storages)
         if not wanted.guests or _has_local_disks(configs.found.values(), cluster.storages):
-            later += health.steps(nodes.storages, metadata=wanted.thin_metadata)
+            later += pools.steps(nodes.storages, metadata=wanted.thin_metadata)
     elif wanted.health:
-        later += health.steps(nodes.storages, metadata=False)
+        later += pools.steps(nodes.storages, metadata=False)
     failures = cluster.failures()
     discs = DiscReading(reader, cluster.storages)
     if for_moves:
@@ -207,7 +205,7 @@ def _read_fields(
         later += times.steps(node.name for node in asked if node.name not in reader.dead)
     reader.each(later)
     discs.ask_shells(session)
-    nodes.storages = {node: health.completed(layouts.completed(rows)) for node, rows in nodes.storages.items()}
+    nodes.storages = {node: pools.completed(rows) for node, rows in nodes.storages.items()}
     _note_silent_nodes(reader, parts, asked, by_node)
     fields = cluster.fields(guests, nodes.jobs)
     if "history" in parts:

@@ -27,7 +27,7 @@ from ...model.storage.disk import Disk, DiskKind, volume_name
 from ...model.storage.storage_types import ZFS
 from ...model.storage.storages import DISKS, may_be_same_volume, parse_storage
 from ...work.record import Records
-from ..snapshot.layouts import with_layouts
+from ..snapshot.pools import with_layouts
 from ..zfs.encryption import is_encrypted, locked_by
 from ..zfs.foreign_snapshots import ForeignSnapshots
 from .inventory import StorageReading

@@ -28,7 +28,7 @@ from ...model.storage.storages import parse_storage as storage_of
 from ...planning.storage.content import Inventory
 from ...work.record import Records
 from ..snapshot.collect import FOR_SHUTDOWNS, SnapshotParts, collect_snapshot
-from ..snapshot.layouts import with_layouts
+from ..snapshot.pools import with_layouts
 from ..snapshot.strays import with_current_guests
 from .orphans import snapshot_configs
 
