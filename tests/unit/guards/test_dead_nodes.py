@@ -191,9 +191,9 @@ def test_only_an_older_sender_of_the_same_disk_feeds(disk, age, fed):
 
 
 @pytest.mark.parametrize(("pid", "ends", "killed"), [(7, True, True), (8, True, False), (7, False, True)])
-def test_only_the_process_that_was_judged_is_killed_and_has_to_end(pid, ends, killed, monkeypatch):
-    monkeypatch.setattr(receivers, "wait", lambda done, *_limits: done())
+def test_only_the_process_that_was_judged_is_killed_and_has_to_end(pid, ends, killed):
     found, text = watching(), f"{pid} 1 50 zfs recv -F -- tank/{DISK}\n"
+    found._run.wait = lambda done, *_limits: done()
     found._processes = Mock(side_effect=[text, "" if ends else text])
     waiting = [StreamReceiver(disk=DISK, pids=(7,))]
     if ends:

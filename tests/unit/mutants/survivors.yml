@@ -18,7 +18,6 @@ It only adds a line to the trace:
   - execution/zfs/foreign_snapshots.py list_datasets LeftOut log_ignored(error)
   - execution/zfs/foreign_snapshots.py _foreign_names LeftOut log_ignored(error)
 It only shows progress:
-  - execution/recovery/receivers.py _kill_on LeftOut run.show(())
 A default is no part of the code that is swapped:
   - "planning/drift/found.py why_unmovable FalseWithTrue False) -> str:"
   - "execution/node/restart.py restart_node FalseWithTrue False) -> None:"

@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import ExitStack
 from dataclasses import dataclass, field, replace
 from typing import Any
@@ -21,6 +21,7 @@ from ...model.records.record import FROM_HA, HELD, RecordedGuest, RecordFlag, Wo
 from ...model.records.recovery import AWAITED, KIND, RecoveryPhase, held_jobs, is_retiring
 from ...model.state import ClusterState
 from ...planning.recovery.plan import Casualty, parse_casualty
+from ...work.engine import wait
 from ...work.record import Lease, Records
 from ...work.report import Report, Row
 from ..guest.debts import review
@@ -83,6 +84,16 @@ class Recovery(Report):
         if self.lease is not None:
             self.lease.keep_alive()
         self.report.show(rows)
+
+    def wait(self, is_done: Callable[[], bool], seconds: float, every: float, what: str | Callable[[], str]) -> bool:
+        """Keep the lease and poll until ``is_done``. Return False after ``seconds``, unless these are 0."""
+
+        def look() -> bool:
+            self.show(())
+            return is_done()
+
+        clock = self.session.clock
+        return bool(wait(look, clock, clock.monotonic() + seconds if seconds else None, every, what))
 
     def other_records(self) -> list[WorkRecord]:
         """Return the records of all other unfinished work."""

@@ -18,7 +18,6 @@ from ...model.cluster.resources import Guest
 from ...model.ha.manager import RECOVERING
 from ...model.records.recovery import taken_from_ha
 from ...planning.recovery.misplaced import Misplaced
-from ...work.engine import wait
 from ..locate import read_resources
 from .context import Recovery
 
@@ -46,7 +45,6 @@ def await_recovery(run: Recovery, guests: Sequence[Guest]) -> None:
 
     def done() -> bool:
         """Drop the guests that HA is finished with; return whether none is left or the node is back."""
-        run.show(())
         services = read.ha_manager(run.session).services
         for guest in list(waiting):
             service = services.get(guest.sid)
@@ -55,8 +53,7 @@ def await_recovery(run: Recovery, guests: Sequence[Guest]) -> None:
                 waiting.remove(guest)
         return not waiting or run.is_back()
 
-    clock = run.session.clock
-    if not wait(done, clock, clock.monotonic() + RECOVERY_S, POLL, lambda: f"HA to recover {_labels(waiting)}"):
+    if not run.wait(done, RECOVERY_S, POLL, lambda: f"HA to recover {_labels(waiting)}"):
         for guest in waiting:
             run.result.of(guest).fail(
                 f"HA has not taken it from {run.node} within {format_duration(RECOVERY_S)}, and may choose a node"
@@ -79,7 +76,6 @@ def take_from_ha(run: Recovery, misplaced: Sequence[Misplaced]) -> list[Misplace
 
     def done() -> bool:
         """Try once more to take each guest from HA and end its tasks; return whether all are free."""
-        run.show(())
         services = read.ha_manager(run.session).services
         for guest in [guest for guest in guests if obstacles[guest.vmid]]:
             service = services.get(guest.sid)
@@ -91,8 +87,7 @@ def take_from_ha(run: Recovery, misplaced: Sequence[Misplaced]) -> list[Misplace
                 obstacles[guest.vmid] = _end_tasks(run, guest)
         return not any(obstacles.values())
 
-    clock = run.session.clock
-    wait(done, clock, clock.monotonic() + LET_GO_S, POLL, f"HA to let go of {_labels(guests)}")
+    run.wait(done, LET_GO_S, POLL, f"HA to let go of {_labels(guests)}")
     now = {guest.vmid: guest for guest in run.session.retry(partial(read_resources, run.session)).guests}
     free = []
     for one in misplaced:

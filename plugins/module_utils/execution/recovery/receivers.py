@@ -23,7 +23,6 @@ from ...model.zfs.streams import (
     process_ids,
 )
 from ...planning.recovery.plan import Casualty
-from ...work.engine import wait
 from .context import Recovery
 
 END_S = 120.0
@@ -145,15 +144,13 @@ class WaitingReceivers:
 
         def gone() -> bool:
             """Return whether the killed processes, and any rollback of their disks, have ended."""
-            run.show(())
             text = self._processes(node)
             # A parent may have started its rollback at the last moment.
             return process_ids(text).isdisjoint(pids) and disks_being_rolled_back(text).isdisjoint(
                 item.disk for item in alive
             )
 
-        clock = run.session.clock
-        if not wait(gone, clock, clock.monotonic() + END_S, 0.5, f"receivers on {node} to end"):
+        if not run.wait(gone, END_S, 0.5, f"receivers on {node} to end"):
             raise Lost(
                 f"The receiver of {format_short_list([item.disk for item in alive])} on {node} does not end: check its"
                 " pool"

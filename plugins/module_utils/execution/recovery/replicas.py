@@ -17,7 +17,6 @@ from ...model.replication.jobs import ReplicationJob
 from ...model.replication.replica_evidence import ReplicaEvidence
 from ...model.state import ClusterState
 from ...model.verdicts.replica import Replica, judge_replica
-from ...work.engine import wait
 from ..replication.runs import POLL, AwaitedRun, RunOutcome
 from .context import Recovery
 
@@ -67,7 +66,6 @@ def await_copies(run: Recovery, jobs: Iterable[ReplicationJob]) -> set[int]:
 
     def done() -> bool:
         """Poll the awaited jobs once, and return whether none is left."""
-        run.show(())
         lost = {row["node"] for row in session.get("/nodes") if row.get("status") == "offline"}
         for source in sorted({job.source for job in waiting.values()}):
             states = {} if source in lost else {job.id: job for job in read.replication_on(session, source)}
@@ -87,8 +85,7 @@ def await_copies(run: Recovery, jobs: Iterable[ReplicationJob]) -> set[int]:
     def describe_wait() -> str:
         return f"replication ({format_short_list(sorted(waiting))})"
 
-    until = session.clock.monotonic() + run.request.timeout if run.request.timeout else None
-    if waiting and not wait(done, session.clock, until, POLL, describe_wait):
+    if waiting and not run.wait(done, run.request.timeout, POLL, describe_wait):
         for job in list(waiting.values()):
             give_up(job, "has not finished in time, and continues")
     # A run that ends between the looks at its two nodes leaves them without a common snapshot.

@@ -14,7 +14,6 @@ from ...api.errors import ApiError, Blocked
 from ...common.quantity import format_count, format_short_list
 from ...model.records.recovery import held_jobs, recover_node_command, unsaved_copies
 from ...planning.recovery.leftovers import references_to_node, two_node_warning
-from ...work.engine import wait
 from ..node.ceph import read_ceph_of
 from . import holds
 from .context import Recovery
@@ -57,17 +56,10 @@ def retire_node(run: Recovery) -> None:
 
         def jobs_are_removed() -> bool:
             """Read the jobs again, and return whether the removal of those to the node has finished."""
-            run.show(())
             run.state = replace(run.state, replication_jobs=read.replication_jobs(session))
             return not any(job.removing and job.target == node for job in run.state.replication_jobs)
 
-        wait(
-            jobs_are_removed,
-            session.clock,
-            session.clock.monotonic() + REMOVAL_S,
-            5.0,
-            f"the removal of the jobs to {node}",
-        )
+        run.wait(jobs_are_removed, REMOVAL_S, 5.0, f"the removal of the jobs to {node}")
     jobs = [job for guest in run.state.guests if guest.node != node for job in holds.jobs_of(run, guest)]
     copies = {(job.guest, job.target) for job in jobs}
     run.save(
