@@ -35,12 +35,6 @@ def paused_jobs(record: WorkRecord) -> dict[RecordFlag, tuple[str, str]]:
     return {flag: (job, storage) for flag, (job, _between, storage) in parts.items()}
 
 
-def guest_of(job: str) -> int:
-    """Return the VMID in the ID of a job; 0 if the record was edited."""
-    vmid = job.partition("-")[0]
-    return int(vmid) if vmid.isdecimal() else 0
-
-
 def describe_unfinished(found: FoundCluster) -> Iterator[str]:
     """Yield a phrase for each thing that an earlier ``apply`` has left to undo."""
     record = apply_record_of(found)

@@ -24,7 +24,8 @@ from ...planning.drift.predicted_state import (
 from ...planning.drift.replicas import compare_replicas, ha_judgement
 from ...planning.drift.storages import future_row
 from ...planning.placement.relaxing import without_rules
-from .debts import apply_record_of, guest_of
+from ..replication.read import guest_of
+from .debts import apply_record_of
 from .disks import StorageRemovalSteps
 from .ha_placement import disabling_step, ha_rule_steps, outdated_rules, refused_rules
 from .ha_replicas import ha_steps

@@ -25,7 +25,7 @@ from ...work.record import Records
 from ..datacenter.network_info import node_networks
 from ..datacenter.newest_node import newest_host
 from ..guest.debts import review_all
-from ..replication.read import read_replicas
+from ..replication.read import read_verdicts
 from ..rights import hidden_guests_path
 from ..snapshot.collect import SnapshotParts, collect_snapshot
 from ..snapshot.replicas import with_replica_evidence
@@ -78,14 +78,8 @@ def with_doubtful_replicas(session: Session, found: FoundCluster, rules: Rules) 
     jobs = [job for item in compare_replicas(found, rules, exact=False) for job in jobs_that_should_work(found, item)]
     state = with_replica_evidence(session, replace(found.state, guest_configs=()), jobs)
     verdicts = (judge_replica(state, job) for job in jobs)
-    doubtful = {
-        item.job.id: item.job.guest for item in verdicts if item.broken or (item.job.last_sync and not item.presumed)
-    }
-    if not doubtful:
-        return found
-    state = read_replicas(session, doubtful.values())
-    broken = {job.id: judge_replica(state, job) for job in state.replication_jobs if job.id in doubtful}
-    return replace(found, doubtful_replicas=broken)
+    doubtful = {item.job.id for item in verdicts if item.broken or (item.job.last_sync and not item.presumed)}
+    return replace(found, doubtful_replicas=read_verdicts(session, doubtful))
 
 
 def why_unknown(state: ClusterState, *parts: str) -> str:

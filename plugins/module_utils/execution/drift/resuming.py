@@ -18,8 +18,9 @@ from ...model.records.recovery import holding_recovery_node
 from ...planning.drift.found import REPLICAS, STORAGES
 from ...planning.replication.replica_set import JobChange
 from ..power.recorded import start_stopped
+from ..replication.read import guest_of
 from ..replication.writes import write_job_change
-from .debts import apply_record_of, guest_of, paused_jobs
+from .debts import apply_record_of, paused_jobs
 from .ha_placement import enabling_steps
 from .run import ApplyRun, ApplyStep
 

@@ -12,14 +12,14 @@ from typing import Any
 from ...api.session import Session
 from ...model.cluster.resources import Guest, Resources
 from ...model.replication.jobs import parse_replication_job
-from ...model.verdicts.replica import Replica, judge_replica
+from ...model.verdicts.replica import Replica
 from ...planning.replication.repair import ReplicaRepair
 from ...planning.replication.replica_set import GuestPlan
 from ...work.report import Report
 from ..locate import find_guest
 from ..snapshot.reader import Reader
 from .policy_request import PolicyRequest
-from .read import check_rights, read_replicas
+from .read import check_rights, read_verdicts
 from .repair import clear_old_volumes, plan_repairs
 from .runs import run_jobs, why_not_repaired
 
@@ -74,7 +74,7 @@ class PolicyRepairs:
             timeout = self.request.timeout
             deadline = self.session.clock.monotonic() + timeout if timeout else None
             ids = [repair.replica.job.id for repair in self.done]
-            for replica in run_jobs(self.session, ids, deadline, self.report):
+            for replica in run_jobs(self.session, ids, deadline, self.report).values():
                 if why := why_not_repaired(replica):
                     rows.append(_broken_replica_row(guests[replica.job.guest], replica, why))
         handled = {repair.replica.job.id for repair in (*self.done, *self.refused)}
@@ -90,20 +90,16 @@ def _failing_replicas(session: Session, nodes: Mapping[str, str]) -> list[Replic
 
     :param nodes: the node of each job's guest, by job ID.
     """
-    failing: dict[str, int] = {}
+    failing: set[str] = set()
 
     def read_node(node: str) -> None:
         for job in map(parse_replication_job, reader.get("replication", f"/nodes/{node}/replication") or ()):
             if job.id in nodes and job.fail_count and not job.disabled and not job.running:
-                failing[job.id] = job.guest
+                failing.add(job.id)
 
     with Reader(session) as reader:
         reader.each([partial(read_node, node) for node in sorted(set(nodes.values()))])
-    if not failing:
-        return []
-    state = read_replicas(session, failing.values())
-    replicas = (judge_replica(state, job) for job in state.replication_jobs if job.id in failing)
-    return [replica for replica in replicas if why_not_repaired(replica)]
+    return [replica for replica in read_verdicts(session, failing).values() if why_not_repaired(replica)]
 
 
 def _broken_replica_row(guest: Guest, replica: Replica, why: str) -> dict[str, Any]:

@@ -146,6 +146,18 @@ def read_replicas(session: Session, vmids: Collection[int]) -> ClusterState:
     return with_replica_evidence(session, state, [job for job in state.replication_jobs if job.removing is None])
 
 
+def read_verdicts(session: Session, ids: Collection[str]) -> dict[str, Replica]:
+    """Return by job ID the verdicts on the replicas of those of these jobs that still exist."""
+    state = read_replicas(session, set(map(guest_of, ids))) if ids else ClusterState()
+    return {job.id: judge_replica(state, job) for job in state.replication_jobs if job.id in ids}
+
+
+def guest_of(job: str) -> int:
+    """Return the VMID in the ID of a job; 0 if it has none, as in a record that was edited."""
+    vmid = job.partition("-")[0]
+    return int(vmid) if vmid.isdecimal() else 0
+
+
 def with_copy_verdicts(session: Session, state: ClusterState, plans: Sequence[GuestPlan]) -> list[GuestPlan]:
     """Return the plans with the verdict on the copy of each job that they keep or create.
 

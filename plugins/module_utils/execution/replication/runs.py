@@ -17,11 +17,11 @@ from ...api.session import Session
 from ...common.ignoring import ignoring
 from ...common.quantity import format_short_list
 from ...model.replication.jobs import ReplicationJob
-from ...model.verdicts.replica import Replica, judge_replica
+from ...model.verdicts.replica import Replica
 from ...work.engine import wait
 from ...work.report import Report
 from ..locate import read_resources
-from .read import read_replicas
+from .read import guest_of, read_verdicts
 from .writes import run_soon
 
 POLL = 5.0
@@ -79,8 +79,8 @@ class AwaitedRun:
         return RunOutcome.WAITING
 
 
-def run_jobs(session: Session, ids: Sequence[str], deadline: float | None, report: Report) -> list[Replica]:
-    """Run the jobs of many guests side by side, and return the verdict on each replica afterwards.
+def run_jobs(session: Session, ids: Sequence[str], deadline: float | None, report: Report) -> dict[str, Replica]:
+    """Run the jobs of many guests side by side, and return the verdict on each replica afterwards, by job ID.
 
     The wait for a job ends when it has run, when one of its nodes is offline, or at the deadline.
     """
@@ -91,7 +91,7 @@ def run_jobs(session: Session, ids: Sequence[str], deadline: float | None, repor
         report.show([])
         resources = read_resources(session)
         online = {node.name for node in resources.nodes if node.online}
-        guests = filter(None, (resources.guest(_vmid_of_job(id)) for id in waiting))
+        guests = filter(None, (resources.guest(guest_of(id)) for id in waiting))
         sources = sorted({guest.node for guest in guests} & online)
         jobs = [job for node in sources for job in read.replication_on(session, node) if job.id in waiting]
         waiting.clear()
@@ -102,8 +102,7 @@ def run_jobs(session: Session, ids: Sequence[str], deadline: float | None, repor
         return not waiting
 
     wait(all_have_run, session.clock, deadline, POLL, lambda: f"replication: {format_short_list(sorted(waiting))}")
-    state = session.retry(lambda: read_replicas(session, {_vmid_of_job(id) for id in ids}))
-    return [judge_replica(state, job) for job in state.replication_jobs if job.id in ids]
+    return session.retry(lambda: read_verdicts(session, ids))
 
 
 def why_not_repaired(replica: Replica) -> str:
@@ -114,7 +113,3 @@ def why_not_repaired(replica: Replica) -> str:
     if not replica.presumed:
         return f"The copy on {job.target} is not complete yet. Run this again to wait for it."
     return ""
-
-
-def _vmid_of_job(job_id: str) -> int:
-    return int(job_id.partition("-")[0])
