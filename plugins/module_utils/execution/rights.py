@@ -85,6 +85,11 @@ def read_rights(session: Session) -> Rights:
     return Rights(session.get("/access/permissions") or {})
 
 
+def read_rights_on(session: Session, path: str) -> Rights:
+    """Read the user's privileges on one path. The list of all permissions leaves out the paths with NoAccess."""
+    return Rights(session.get("/access/permissions", {"path": path}) or {})
+
+
 def recent_rights(session: Session) -> Rights:
     """Return the user's privileges, as they were read at most a minute ago."""
     return Rights(session.get("/access/permissions", fresh=60.0) or {})
@@ -94,7 +99,7 @@ def hidden_guests_path(session: Session) -> str | None:
     """Return a guest or pool that ``NoAccess`` hides from this user. None also if the user may not read that entry."""
     paths = {str(row["path"]) for row in session.get("/access/acl") or () if row.get("roleid") == "NoAccess"}
     for path in sorted(path for path in paths if path.startswith(("/vms/", "/pool/"))):
-        if not (session.get("/access/permissions", {"path": path}) or {}).get(path):
+        if not read_rights_on(session, path).paths.get(path):
             return path
     return None
 
@@ -180,8 +185,7 @@ def explain_not_found(session: Session, error: MobilityError) -> MobilityError:
     path, privileges = error.details.get("path"), error.details.get("privileges")
     if not isinstance(error, NotFound) or not path or not privileges:
         return error
-    rights = Rights(session.get("/access/permissions", {"path": path}) or {})
-    if rights.may(path, *privileges):
+    if read_rights_on(session, path).may(path, *privileges):
         return error
     return PermissionDenied(
         f"Permission is missing: {' or '.join(privileges)} on {path} is needed to see whether it exists."

@@ -17,7 +17,7 @@ from ..checks.storage_loss import StorageUsers
 from ..common.ignoring import ignoring
 from ..inputs.guests import SELECTING, parse_guests
 from ..model.cluster.access import parse_access
-from .rights import Rights, hidden_guests_path, read_rights
+from .rights import hidden_guests_path, read_rights, read_rights_on
 
 _WITH_SELECTORS = ("wanted", "base", "rules", "placement", "replication_rules", "pve_placement")
 
@@ -68,16 +68,9 @@ def require_storage_visible(session: Session, storage: str, strangers: Iterable[
     if not read_rights(session).may(path, "Datastore.Allocate"):
         raise _permission_error("Datastore.Allocate", path, "to see all its volumes and permissions")
     paths = (f"/vms/{vmid}" for vmid in sorted(strangers))
-    if hidden := next((path for path in paths if _is_hidden(session, path)), None) or hidden_guests_path(session):
+    unseen = (path for path in paths if not read_rights_on(session, path).may(path, "VM.Audit"))
+    if hidden := next(unseen, None) or hidden_guests_path(session):
         raise _permission_error("VM.Audit", hidden, f"to see whether a guest uses {storage}", "Remove NoAccess there")
-
-
-def _is_hidden(session: Session, path: str) -> bool:
-    """Return whether the user lacks VM.Audit on a path, asking for that path alone.
-
-    The list of all permissions leaves out the paths with NoAccess.
-    """
-    return not Rights(session.get("/access/permissions", {"path": path}) or {}).may(path, "VM.Audit")
 
 
 def storage_users(session: Session, storages: Sequence[str]) -> dict[str, StorageUsers]:

@@ -148,8 +148,6 @@ class SourceCatalog:
         """Send a GET request about a source, and explain an error in terms of that source."""
         try:
             return self.session.get(path, params)
-        except PermissionDenied:
-            raise
         except ApiError as error:
             raise explain_source_error(volid, error) from None
 
@@ -192,7 +190,7 @@ def unreadable_disks(session: Session, node: str, vm: ForeignVm) -> dict[str, st
 
 def explain_source_error(source: str, error: ApiError) -> Invalid | ApiError:
     """Return an error that says what is wrong with a source."""
-    if isinstance(error, NodeUnreachable):
+    if isinstance(error, NodeUnreachable | PermissionDenied):
         return error
     for pattern, meaning in _CAUSES.items():
         if match := re.search(pattern, error.reason):

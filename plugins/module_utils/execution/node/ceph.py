@@ -48,15 +48,6 @@ class LiveCeph:
     path: str
     state: Ceph
 
-    def health_objections(
-        self, nodes: Collection[str], away: Collection[str], accept: Collection[str]
-    ) -> Iterator[Objection]:
-        """Yield the reasons in Ceph's health not to restart ``nodes``, or any node, with remedies.
-
-        Daemons of nodes in ``away`` may be down.
-        """
-        return self.state.health_objections(nodes, away, accept)
-
     def version_objections(self, node: str, accept: Collection[str]) -> Iterator[Objection]:
         """Yield an objection if a node's daemons run an older Ceph than is installed, or that is unknown."""
         if "DAEMON_OLD_VERSION" in accept or node not in self.state.nodes:

@@ -16,7 +16,7 @@ from typing import Any
 from ...common.grouped import group_by_key
 from ...common.propstring import natural_sort_key
 from ...common.quantity import format_count, format_short_list
-from .host import Output
+from .host import NOT_FOUND, Output
 
 Health = Mapping[str, tuple[str, ...]]
 """The members that work, by check and subject: ``{"ports:bond0": ("eno1", "eno2")}``."""
@@ -28,7 +28,6 @@ POOLS = ("timeout", "60", "zpool", "status")
 COMMANDS = {"links": LINKS, "ports": PORTS, "multipath": PATHS, "pools": POOLS}
 """The command of each check, by the name of the check."""
 
-NOT_FOUND = 127
 _OF_GUESTS = re.compile(r"(tap|veth|fwln|fwbr)\d+i\d+|fw(pr\d+p|ln\d+o)\d+")
 _STAND_INS = re.compile(r"^(?P<group>\t(?P<indent> +)(?:replacing|spare)-\d+ .*\n)(?:\t(?P=indent) .*\n)+", re.M)
 """Finds a disk and its replacement in ``zpool status``. They count as one: the old one leaves after the resilver."""

@@ -23,6 +23,8 @@ Argv = Sequence[str]
 Value = TypeVar("Value")
 FAILED_LOGINS = 2
 """The number of failed logins after which no further node is tried: each may cost the timeout of SSH."""
+NOT_FOUND = 127
+"""The exit status of a command that is not installed."""
 BATCH = 20
 """The most commands in one round trip. A script has to fit into one argument."""
 log = logging.getLogger(__name__)

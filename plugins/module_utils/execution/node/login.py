@@ -17,13 +17,12 @@ from typing import Any
 from ...api.connection import TICKET_COMMAND, RootTicket
 from ...api.errors import PermissionDenied
 from ...api.trace import without_secrets
-from .host import Output
+from .host import NOT_FOUND, Output
 
 _READ_FILES = "grep -H . /etc/pve/.members /etc/pve/pve-root-ca.pem /etc/pve/nodes/*/pve*-ssl.pem"
 # /etc/pve can hang while corosync has trouble.
 LOGIN_LINES = (shlex.join(("timeout", "30", *TICKET_COMMAND)), shlex.join(("timeout", "30", "sh", "-c", _READ_FILES)))
 """Two lines for the shell, whose outputs :func:`parse_login` reads."""
-_NOT_INSTALLED = 127
 _TICKET = re.compile(r"PVE:root@pam:[0-9A-F]{8}::\S+")
 _CERTIFICATE = re.compile(f"{ssl.PEM_HEADER}.*?{ssl.PEM_FOOTER}", re.DOTALL)
 
@@ -48,7 +47,7 @@ def parse_login(host: str, of_ticket: Output, of_files: Output) -> NodeLogin | N
 
     :raises PermissionDenied: it is a node, but has given no login.
     """
-    if of_ticket.rc == _NOT_INSTALLED or "Can't locate PVE/AccessControl.pm" in of_ticket.text:
+    if of_ticket.rc == NOT_FOUND or "Can't locate PVE/AccessControl.pm" in of_ticket.text:
         return None
     # A warning comes first when the cluster's key is rotated.
     ticket = _TICKET.search(of_ticket.text)

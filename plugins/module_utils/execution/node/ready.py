@@ -476,7 +476,7 @@ def _ceph_objections(
         seen.ceph, seen.noout = ceph.state.health, ceph.state.noout
         if "ceph" not in wanted.checks:
             return
-        if objections := list(ceph.health_objections(subject, away - {wanted.node}, wanted.accept_ceph)):
+        if objections := list(ceph.state.health_objections(subject, away - {wanted.node}, wanted.accept_ceph)):
             yield from objections
         elif wanted.node:
             yield from ceph.version_objections(wanted.node, wanted.accept_ceph)

@@ -158,12 +158,11 @@ class JobCopies:
     @property
     def vmids(self) -> list[int]:
         """The guests that have a copy, complete or not."""
-        return sorted({vmid for vmid, _time in self._types})
+        return sorted(self._types)
 
     def newest_first(self, vmid: int) -> Iterator[SavedCopy]:
         """Yield the saved copies of a guest, the newest first, reading each only when it is needed."""
-        for time in sorted(self._times.get(vmid, ()), reverse=True):
-            guest_type = self._types[vmid, time]
+        for time, guest_type in sorted(self._types.get(vmid, {}).items(), reverse=True):
             config = self.config(vmid, guest_type, time)
             values = dict(line.partition(": ")[::2] for line in current_lines(config))
             # A guest can also have volumes that are named after another one.
@@ -202,20 +201,16 @@ class JobCopies:
         )
 
     @cached_property
-    def _types(self) -> dict[tuple[int, str], str]:
+    def _types(self) -> dict[int, dict[str, str]]:
         """The type of each guest, by its ID and the time of a copy."""
-        types = {}
+        types: dict[int, dict[str, str]] = {}
         for time, names in self._datasets_by_time.items():
             for name in names:
                 vmid = dataset_owner(name)
                 if vmid is not None:
-                    types[vmid, time] = "lxc" if leaf_name(name).startswith(("subvol-", "basevol-")) else "qemu"
+                    is_container = leaf_name(name).startswith(("subvol-", "basevol-"))
+                    types.setdefault(vmid, {})[time] = "lxc" if is_container else "qemu"
         return types
-
-    @cached_property
-    def _times(self) -> dict[int, list[str]]:
-        """The times of the copies by VMID."""
-        return group_by_key(self._types)
 
     @cached_property
     def _sizes(self) -> dict[str, tuple[str, str]]:

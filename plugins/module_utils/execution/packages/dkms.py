@@ -8,8 +8,7 @@ import re
 from collections.abc import Collection
 
 from ...api.errors import MobilityError
-from ..node.health import NOT_FOUND
-from ..node.host import Output
+from ..node.host import NOT_FOUND, Output
 
 CHECK = "dkms"
 STATUS = ("dkms", "status")

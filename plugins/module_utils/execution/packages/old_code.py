@@ -12,7 +12,7 @@ from ...api.errors import MobilityError
 from ...model.software.boot_time import parse_boot_seconds
 from ...model.software.kernel import kernel_to_boot
 from ...model.software.old_code import OldCode, boot_packages, parse_needrestart
-from ..node.host import Host, Output
+from ..node.host import NOT_FOUND, Host, Output
 from ..node.processes import LIST_GUESTS
 
 LIST_OLD_VMS = (LIST_GUESTS, ("find", "/proc", "-maxdepth", "2", "-name", "exe", "-lname", "*/qemu-system-*(deleted)"))
@@ -22,8 +22,6 @@ Unlike the version that a VM reports, its deleted program also shows a new revis
 """
 LIST_MICROCODE = ("find", "/lib/firmware/intel-ucode", "/lib/firmware/amd-ucode", "-type", "f", "-printf", r"%C@\n")
 """The command that lists when each microcode file came to the node. Its time of modification is that of the build."""
-
-_NOT_FOUND = 127
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,7 +69,7 @@ def read_running_code(host: Host, node: str) -> RunningCode:
             reasons.append("/run/reboot-required")
     found = parse_needrestart(needrestart.text, microcode_is_new=_changed_since_boot(microcode.text, system.text))
     old = OldCode((*reasons, *found.restart_for), old_vms(processes), found.services)
-    problem = needrestart.reason if found.services is None and needrestart.rc != _NOT_FOUND else ""
+    problem = needrestart.reason if found.services is None and needrestart.rc != NOT_FOUND else ""
     vms = tuple(sorted(_vms_by_process(processes[0]).values()))
     return RunningCode(
         kernel=running.text.strip(),

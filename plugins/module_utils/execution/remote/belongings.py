@@ -68,21 +68,17 @@ def attach(side: Side, guest: Guest, wanted: Belongings, source: Side, notes: li
     :param source: the cluster from which missing backup jobs are copied.
     :param notes: a list that gets sentences for the user.
     """
-
-    def changes() -> Iterator[_Change]:
-        """Yield the name, function and arguments of each change."""
-        yield from ((f"replication to {job.target}", _add_job, [job]) for job in wanted.jobs)
-        if wanted.ha is not None:
-            yield "HA", _join_ha, [wanted.ha]
-        for rule in wanted.rules:
-            if not rule.group:
-                yield f"HA rule {rule.id}", _join_rule, [rule, wanted.comments.get(rule.id)]
-        if wanted.pool:
-            yield f"pool {wanted.pool}", _join_pool, [wanted.pool]
-        for name in wanted.backups:
-            yield f"backup job {name}", backup_jobs.join, [name, wanted.pool, source, notes]
-
-    return _apply(side, guest, list(changes()))
+    changes: list[_Change] = [(f"replication to {job.target}", _add_job, [job]) for job in wanted.jobs]
+    if wanted.ha is not None:
+        changes.append(("HA", _join_ha, [wanted.ha]))
+    for rule in wanted.rules:
+        if not rule.group:
+            changes.append((f"HA rule {rule.id}", _join_rule, [rule, wanted.comments.get(rule.id)]))
+    if wanted.pool:
+        changes.append((f"pool {wanted.pool}", _join_pool, [wanted.pool]))
+    for name in wanted.backups:
+        changes.append((f"backup job {name}", backup_jobs.join, [name, wanted.pool, source, notes]))
+    return _apply(side, guest, changes)
 
 
 def retire(side: Side, guest: Guest, had: Belongings, notes: list[str]) -> Steps:

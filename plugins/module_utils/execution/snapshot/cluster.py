@@ -143,10 +143,6 @@ class ClusterReading:
     def sees_all_volumes(self) -> bool:
         return self.rights.may("/storage", "Datastore.Allocate")
 
-    def sees_volumes(self, storage: str, vmid: int) -> bool:
-        """Return whether the user may ask about the volumes of a guest on a storage."""
-        return self.rights.sees_volumes(storage, vmid)
-
     def note_hidden_volumes(self) -> None:
         """Note as unknown that lists of volumes may be incomplete, unless the user sees all.
 

@@ -79,7 +79,7 @@ class NodeReading:
             with_vms = {guest.node for guest in guests if guest.running and guest.type == "qemu"}
             asked = [name for name in alive if name in with_vms]
             if not all_processes:
-                asked = self._nodes_needing_processes(alive, guests, configs)
+                asked = [name for name in self._nodes_needing_processes(alive, guests, configs) if name in with_vms]
             steps += [partial(self._read_vm_processes, name) for name in asked]
         return steps
 
@@ -148,13 +148,12 @@ class NodeReading:
         no machine version that is newer than its own QEMU, so on nodes with the oldest QEMU of the cluster every VM can
         run anywhere.
         """
-        running = {guest.node for guest in guests if guest.running and guest.type == "qemu"}
         clipboard = {
             guest.node for guest in guests if guest.vmid in configs and configs[guest.vmid].clipboard is not None
         }
         qemu = {name: [version_sort_key(text) for text in self._qemu_versions(name)] for name in alive}
         oldest = min(filter(None, qemu.values()), default=None)
-        return [name for name in alive if name in running and (qemu[name] != oldest or name in clipboard)]
+        return [name for name in alive if qemu[name] != oldest or name in clipboard]
 
     def _read_vm_processes(self, node: str) -> None:
         rows = self.reader.get("running", f"/nodes/{node}/qemu", {"full": 1})

@@ -62,7 +62,7 @@ class UsageReading:
                 most = size * MOST_PER_BYTE if types[name] == ZFS else size
                 has_no_limit = config.type == "lxc" and not disk.size
                 may_not_fit = has_no_limit or most > least_free.get(types[name], math.inf)
-                if may_not_fit and self._cluster.sees_volumes(name, config.vmid):
+                if may_not_fit and self._cluster.rights.sees_volumes(name, config.vmid):
                     yield partial(self._read, config, disk)
 
     def with_usage(self, config: GuestConfig) -> GuestConfig:
