@@ -11,13 +11,11 @@ The proof is then read more often:
   - "execution/offsite/restore_guest.py _require_dead NeverTrue if node in self._dead:"
   - execution/offsite/restore_guest.py _require_dead LeftOut self._dead.add(node)
 It only adds a line to the trace:
-  - execution/node/cordon.py require_not_stopping LeftOut log_ignored(error)
   - execution/failover/drill_steps.py remove LeftOut log_ignored(error)
   - execution/upgrade/versions.py require_offered LeftOut log_ignored(error)
   - execution/guest/halted.py halted_by_backups LeftOut log_ignored(error)
   - execution/zfs/foreign_snapshots.py list_datasets LeftOut log_ignored(error)
   - execution/zfs/foreign_snapshots.py _foreign_names LeftOut log_ignored(error)
-It only shows progress:
 A default is no part of the code that is swapped:
   - "planning/drift/found.py why_unmovable FalseWithTrue False) -> str:"
   - "execution/node/restart.py restart_node FalseWithTrue False) -> None:"
