@@ -28,7 +28,7 @@ from tests.helpers.recovery_case import (
     running,
     vm,
 )
-from tests.integration.recovery.datasets import CONTAINER, FIRST, TWO_DISKS, advice, kept, sh, states, tank
+from tests.integration.recovery.datasets import CONTAINER, FIRST, TWO_DISKS, advice, kept, sh, states, tank, use
 from tests.integration.recovery.misplaced_guests import GUESTS, audit, cluster, misplaced, with_shells
 from tests.integration.recovery.records import records
 
@@ -302,6 +302,27 @@ def test_a_reinstalled_node_leaves_only_the_replica():
     bring_back(lab)
     sh(lab, "pve1", f"zfs destroy -r {FIRST}")
     assert states(recover(lab, state="returned", accept_old_copy="100")) == {100: "booted"} and stays_on(lab, "pve2")
+
+
+def test_the_copy_that_keeps_newer_data_of_a_replica_is_predicted_and_the_lease_outlasts_it(monkeypatch):
+    lab = misplaced(vm(ha=True, disks=TWO_DISKS))
+    bring_back(lab)
+    sh(lab, "pve1", f"zfs destroy -r {FIRST}")
+    # An interrupted run has only brought the first disk.
+    use(lab, "pve2", FIRST, write=2**20)
+    sh(lab, "pve2", f"zfs snapshot {FIRST}@__replicate_100-0_{int(lab.now)}__")
+    (predicted,) = recover(lab, state="returned", accept_old_copy="100", check=True)["old_disks"]
+    assert (predicted["node"], predicted["dataset"]) == ("pve2", FIRST) and predicted["kept_as"]
+    run, leases_s = LabHost.run, []
+
+    def note_lease(host, *commands):
+        if "zfs rollback" in str(commands):
+            leases_s.extend(row["lease_s"] for row in told(lab)["work"])
+        return run(host, *commands)
+
+    monkeypatch.setattr(LabHost, "run", note_lease)
+    assert states(recover(lab, state="returned", accept_old_copy="100")) == {100: "booted"}
+    assert kept(lab, "pve2") and leases_s[0] > 5 * 3600
 
 
 # ---------------------------------------------------------------- status and the audit

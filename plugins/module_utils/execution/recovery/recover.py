@@ -44,10 +44,7 @@ from .receivers import WaitingReceivers
 from .redundancy import restore_redundancy
 from .reunion import misplaced_from_dead_node, move_guests_to_their_disks
 from .starts import Starter, owed_starts, unsettled_starts
-from .takeover import may_take_over, takeover_command
-
-COPY_LEASE_S = 6 * 3600
-"""Seconds of the lease during a copy. The lease cannot be renewed while a command copies a disk."""
+from .takeover import may_take_over, take_over
 
 
 def recover(run: Recovery) -> None:
@@ -420,7 +417,7 @@ def _take_over_guests(run: Recovery, rescues: Sequence[Rescue]) -> list[Casualty
 
 
 def _move_to_target(run: Recovery, target: str, rescues: Sequence[Rescue], now: int) -> list[Rescue]:
-    """Run the takeover commands on the target, and return the plans for which they succeeded."""
+    """Take guests from the node unless it is back, and return the plans for which that succeeded."""
     lease = run.require_lease()
     if run.is_back():
         raise Conflict(
@@ -428,24 +425,13 @@ def _move_to_target(run: Recovery, target: str, rescues: Sequence[Rescue], now: 
             f" {recover_node_command(run.node, 'returned')}"
         )
     for rescue in rescues:
-        if rescue.keep:
-            run.say(f"  {rescue.guest.label}  copying newer but incomplete data on {target}, to keep it")
-            lease.save(lease_s=COPY_LEASE_S)
         if rescue.stale_lock == "migrate" and rescue.guest.type == "qemu":
             # The target of the migration still has a process that waits for the VM, with its disks open.
             for node in (node.name for node in run.state.nodes if node.online):
                 run.shell.run(node, ("qm", "stop", str(rescue.guest.vmid), "--skiplock", "--migratedfrom", run.node))
-    outputs = run.shell.run(target, *(("sh", "-c", takeover_command(rescue, now)) for rescue in rescues))
+    arrived = take_over(run, lease, target, rescues, now)
     run.require_lease()
-    if any(rescue.keep for rescue in rescues):
-        lease.save(lease_s=lease.lease_s)
-    for rescue, output in zip(rescues, outputs, strict=True):
-        row = run.result.of(rescue.guest)
-        if output.rc:
-            row.fail(f"it could not be taken over on {target}: {output.reason}")
-        else:
-            row.state, run.result.changed = "stopped", True
-    return [rescue for rescue, output in zip(rescues, outputs, strict=True) if not output.rc]
+    return arrived
 
 
 def _report_duplicate_guests(run: Recovery) -> None:

@@ -25,7 +25,7 @@ from .live_moves import finished_tasks
 from .misplaced import find_misplaced
 from .receivers import WaitingReceivers
 from .starts import Starter
-from .takeover import may_take_over, takeover_command
+from .takeover import may_take_over, take_over
 
 
 def move_guests_to_their_disks(run: Recovery) -> list[Misplaced]:
@@ -158,14 +158,13 @@ def _take_over_guests(run: Recovery, plans: Sequence[Rescue]) -> list[Rescue]:
         if not may_take_over(run, plan):
             continue
         if not run.check:
-            run.require_lease()
+            lease = run.require_lease()
             now = run.records.now()
-            (output,) = run.shell.run(plan.target, ("sh", "-c", takeover_command(plan, now)))
-            if output.rc:
-                run.result.of(plan.guest).fail(f"it could not be taken over on {plan.target}: {output.reason}")
+            if not take_over(run, lease, plan.target, [plan], now):
                 continue
-            run.result.of(plan.guest).state = "stopped"
             run.result.add_set_back(plan, now)
+        elif plan.steps:
+            run.result.add_set_back(plan, run.records.now())
         arrived.append(plan)
         run.result.changed = True
     places = {plan.guest.vmid: plan.target for plan in arrived}

@@ -5,14 +5,19 @@
 from __future__ import annotations
 
 import shlex
+from collections.abc import Sequence
 from functools import partial
 
 from ...api.errors import Blocked
 from ...model.guests.guest_config import config_path
 from ...planning.recovery.plan import Rescue
 from ...planning.recovery.rollback import rollback_commands
+from ...work.record import Lease
 from ..volume_gate import require_replica_unused
 from .context import Recovery
+
+COPY_LEASE_S = 6 * 3600
+"""Seconds of the lease during a copy. The lease cannot be renewed while a command copies a disk."""
 
 
 def may_take_over(run: Recovery, rescue: Rescue) -> bool:
@@ -25,6 +30,24 @@ def may_take_over(run: Recovery, rescue: Rescue) -> bool:
         run.result.of(rescue.guest).fail(refusal.message.rstrip("."))
         return False
     return True
+
+
+def take_over(run: Recovery, lease: Lease, target: str, rescues: Sequence[Rescue], now: int) -> list[Rescue]:
+    """Run the takeover commands on the target, and return the plans for which they succeeded."""
+    for rescue in rescues:
+        if rescue.keep:
+            run.say(f"  {rescue.guest.label}  copying newer but incomplete data on {target}, to keep it")
+            lease.save(lease_s=COPY_LEASE_S)
+    outputs = run.shell.run(target, *(("sh", "-c", takeover_command(rescue, now)) for rescue in rescues))
+    if any(rescue.keep for rescue in rescues):
+        lease.save(lease_s=lease.lease_s)
+    for rescue, output in zip(rescues, outputs, strict=True):
+        row = run.result.of(rescue.guest)
+        if output.rc:
+            row.fail(f"it could not be taken over on {target}: {output.reason}")
+        else:
+            row.state, run.result.changed = "stopped", True
+    return [rescue for rescue, output in zip(rescues, outputs, strict=True) if not output.rc]
 
 
 def takeover_command(rescue: Rescue, now: int) -> str:
