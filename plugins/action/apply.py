@@ -5,12 +5,10 @@
 
 from __future__ import annotations
 
-import os
 from functools import partial
 from types import ModuleType
 from typing import Any
 
-from ansible.errors import AnsiblePromptInterrupt, AnsiblePromptNoninteractive
 from ansible.utils.display import Display
 
 from ..module_utils.common.errors import Invalid
@@ -18,6 +16,7 @@ from ..module_utils.execution.drift.identity import is_rehearsal
 from ..module_utils.surface import Work
 from ..plugin_utils.reports import page
 from ..plugin_utils.reports.drift import write_steps
+from ..plugin_utils.terminal.printer import ask_for_yes
 from ..plugin_utils.wanted import WantedAction, report_paths
 
 
@@ -47,15 +46,7 @@ class ActionModule(WantedAction):
 
 def _confirm(question: str) -> bool:
     """Return whether somebody was asked. :raises Invalid: the answer was not yes."""
-    # ansible-runner, and so AWX, gives the playbook a terminal at which nobody sits.
-    if "AWX_ISOLATED_DATA_DIR" in os.environ or is_rehearsal():
-        return False
-    try:
-        answer = bytes(Display().prompt_until(f"\n{question} Type yes to start:"))
-    except AnsiblePromptNoninteractive:
-        return False
-    except AnsiblePromptInterrupt:
-        answer = b""
-    if answer.strip().lower() != b"yes":
+    agrees = None if is_rehearsal() else ask_for_yes(question)
+    if agrees is False:
         raise Invalid("The answer was not yes. To start without being asked, add -e auto=true, or the ID of the plan.")
-    return True
+    return bool(agrees)

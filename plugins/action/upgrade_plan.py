@@ -15,7 +15,7 @@ from ..module_utils.common.ignoring import ignoring
 from ..module_utils.execution.move.policy import require_stay_matches, resolve_placement
 from ..module_utils.execution.node.api_hosts import api_nodes
 from ..module_utils.execution.upgrade.policy import require_complete_snapshot, upgrade_policy
-from ..module_utils.inputs.files import parse_json, read_text
+from ..module_utils.inputs.files import parse_json, read_text, writing
 from ..module_utils.model.state import ClusterState
 from ..module_utils.planning.placement.home import terraform_warnings
 from ..module_utils.planning.placement.plan import Plan, parse_plan
@@ -66,17 +66,13 @@ class ActionModule(JudgingAction):
         """Save the plan, unless the file already holds the same one. When a plan was made does not count."""
         target = Path(path)
         before, text = "", plan.as_json()
-        try:
+        with writing(path, "plan"):
             if target.exists():
                 before = read_text(target, "plan", fallback="latin-1")
                 if _same(before, plan):
                     return {"dest": path}
             if not self._task.check_mode:
                 target.write_text(text, encoding="utf-8")
-        except OSError as problem:
-            raise Invalid(
-                f"The plan {path} cannot be written: {problem.strerror}. Create the folder, or choose another path."
-            ) from None
         found: dict[str, Any] = {"dest": path, "changed": True}
         if self._task.diff:
             found["diff"] = {"before": before, "after": text, "before_header": path, "after_header": path}

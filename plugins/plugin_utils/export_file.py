@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from ..module_utils.common.errors import Invalid
-from ..module_utils.inputs.files import absolute_path
+from ..module_utils.inputs.files import absolute_path, writing
 from ..module_utils.model.guests.known_guests import parse_known_guests
 from ..module_utils.planning.drift.changes import describe_changes
 from . import yaml_edit
@@ -34,14 +34,10 @@ class ExportAction(WantedAction):
         if os.path.isdir(path):
             path /= f"{self._vars['inventory_hostname']}.yml"
         path = for_host(path, self._vars)
-        try:
+        with writing(path, "cluster file"):
             if options.get("update") and os.path.exists(path):
                 return self._update(path)
             return self._export(path, options["overwrite"])
-        except OSError as problem:
-            raise Invalid(
-                f"{path} cannot be written: {problem.strerror}. Create the folder, or choose another path."
-            ) from None
 
     def _read(self, **more: Any) -> dict[str, Any]:
         """Return the result of the module that reads the cluster."""

@@ -4,12 +4,10 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from ansible.errors import AnsiblePromptInterrupt, AnsiblePromptNoninteractive
 from ansible.utils.display import Display
 
 from ..module_utils.common.errors import Invalid
@@ -24,6 +22,7 @@ from .reports import page
 from .reports import plan as plan_page
 from .reports.upgrade import of_journal
 from .terminal import plan as plan_show
+from .terminal.printer import ask_for_yes
 from .versions_file import write_versions_file
 
 _AUTO = "To start without being asked, add -e auto=true (in the role: rolling_upgrade_auto)."
@@ -43,13 +42,11 @@ class UpgradeTerminal:
         """:raises Invalid: the plan would have to be confirmed, and nobody could answer."""
         if self.variables["auto"] or self.check or self.variables["state"] == "abandoned":
             return
-        # ansible-runner, and so AWX, gives the playbook a terminal at which nobody sits.
-        if "AWX_ISOLATED_DATA_DIR" in os.environ:
+        if ask_for_yes("") is None:
             raise Invalid(_NOBODY)
-        _ask("", seconds=0)
 
     def confirm(self, question: str) -> None:
-        if not self.variables["auto"] and _ask(f"\n{question} Type yes to start:") != b"yes":
+        if not self.variables["auto"] and not ask_for_yes(question):
             raise Invalid(f"Nothing was started: the answer was not yes. {_AUTO}")
 
     def show_plan(self, plan: Plan, state: ClusterState, policy: UpgradePolicy, forecast: WindowForecast) -> None:
@@ -95,12 +92,3 @@ class UpgradeTerminal:
             except Invalid as problem:
                 # Good work does not fail because the disk is full now.
                 Display().warning(problem.message)
-
-
-def _ask(question: str, seconds: int | None = None) -> bytes:
-    try:
-        return bytes(Display().prompt_until(question, seconds=seconds)).strip().lower()
-    except AnsiblePromptNoninteractive:
-        raise Invalid(_NOBODY) from None
-    except AnsiblePromptInterrupt:
-        return b""

@@ -9,7 +9,7 @@ from pathlib import Path
 import yaml
 
 from ..module_utils.common.errors import Invalid
-from ..module_utils.inputs.files import absolute_path, read_text
+from ..module_utils.inputs.files import absolute_path, read_text, writing
 from ..module_utils.model.software.hypervisor import MANAGER, Versions, why_invalid
 
 FORMAT = 1
@@ -88,7 +88,7 @@ def write_versions_file(path: str, versions: Versions | None) -> bool:
     """
     file = Path(path)
     draft = file.with_name(f".{file.name}.new")
-    try:
+    with writing(path, _WHAT):
         if file.exists() and file.stat().st_size and _existing(path) == versions:
             return False
         draft.write_text(as_text(versions or {}), encoding="utf-8")
@@ -96,10 +96,6 @@ def write_versions_file(path: str, versions: Versions | None) -> bool:
             draft.unlink()
         else:
             draft.replace(file)
-    except OSError as problem:
-        raise Invalid(
-            f"The {_WHAT} {path} cannot be written: {problem.strerror}. Create the folder, or choose another path."
-        ) from None
     return versions is not None
 
 

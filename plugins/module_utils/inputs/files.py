@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The reader of users' text and JSON files: encodings, limits, and errors that name the file.
+"""Users' text and JSON files: encodings, limits, and errors that name the file.
 
 ``what`` is the kind of file as users call it, such as ``snapshot``. Every function raises only ``Invalid``.
 """
@@ -11,7 +11,8 @@ import codecs
 import json
 import os
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -37,6 +38,16 @@ def absolute_path(path: str | Path) -> Path:
     A relative path starts at the current working directory.
     """
     return Path(os.path.expanduser(path)).absolute()
+
+
+@contextmanager
+def writing(path: str | Path, what: str) -> Iterator[None]:
+    """Name the file if the block cannot write it."""
+    try:
+        yield
+    except OSError as problem:
+        remedy = "Create the folder, or choose" if isinstance(problem, FileNotFoundError) else "Fix that, or choose"
+        raise Invalid(f"The {what} {path} cannot be written: {problem.strerror}. {remedy} another path.") from None
 
 
 def read_bytes(path: str | Path, what: str, *, max_bytes: int = MAX_JSON_BYTES) -> bytes:

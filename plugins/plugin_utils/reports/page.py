@@ -7,19 +7,19 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Mapping, Sequence
-from datetime import datetime, timezone
 from functools import cache
 from pathlib import Path
 from typing import Any
 
-import yaml
 from ansible import context
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
 
 from ...module_utils.api.clock import Clock
 from ...module_utils.common.errors import Invalid
-from ...module_utils.common.ignoring import ignoring
 from ...module_utils.common.quantity import format_duration
+from ...module_utils.inputs.files import writing
+from ...module_utils.model.records.record import format_utc
+from ...module_utils.work.trace_file import COLLECTION_VERSION
 from ..terminal.progress import size
 from .markdown import markdown
 
@@ -56,15 +56,11 @@ def write_text(path: str, text: str | None) -> None:
     """:param text: None to leave everything as it was, and only see whether it could be written."""
     file = Path(path)
     there = file.exists()
-    try:
+    with writing(path, "report"):
         with file.open("a" if text is None else "w", encoding="utf-8") as writer:
             writer.write(text or "")
         if text is None and not there:
             file.unlink()
-    except OSError as problem:
-        raise Invalid(
-            f"The report {path} cannot be written: {problem.strerror}. Create the folder, or choose another path."
-        ) from None
 
 
 def render(page: str, values: Mapping[str, Any]) -> str:
@@ -83,9 +79,9 @@ def render(page: str, values: Mapping[str, Any]) -> str:
 
 def about(name: str | None, version: str | None, collected_at: float | None = None) -> list[str]:
     """Return the cluster, the date (by default now) and the versions, which are shown below the answer."""
-    moment = datetime.fromtimestamp(collected_at or Clock().date(), timezone.utc).strftime("%Y-%m-%d %H:%M UTC")
+    moment = format_utc(int(collected_at or Clock().date()))
     parts = [f"Cluster {name}"] if name else []
-    return [*parts, moment, *([f"Proxmox VE {version}"] if version else []), f"pve.mobility {_collection()['version']}"]
+    return [*parts, moment, *([f"Proxmox VE {version}"] if version else []), f"pve.mobility {COLLECTION_VERSION}"]
 
 
 @cache
@@ -100,16 +96,6 @@ def times(rate: float, observed: bool) -> str:
     """Return what estimated times are based on. :param rate: bytes per second."""
     source = "observed in recent migrations" if observed else "assumed, because no recent migration shows the speed"
     return f"Times are based on {size(rate)}/s per migration, {source}." if rate else ""
-
-
-@cache
-def _collection() -> dict[str, Any]:
-    """Return the metadata of the collection. A checkout has no manifest."""
-    for name in ("MANIFEST.json", "galaxy.yml"):
-        with ignoring(OSError):
-            found = yaml.safe_load((Path(__file__).parents[3] / name).read_text(encoding="utf-8"))
-            return dict(found.get("collection_info", found))
-    return {"version": "of unknown version"}
 
 
 def _command() -> str:

@@ -16,6 +16,7 @@ from contextlib import contextmanager
 from types import FrameType
 from typing import Any
 
+from ansible.errors import AnsiblePromptInterrupt, AnsiblePromptNoninteractive
 from ansible.utils.display import Display
 
 from ...module_utils.api.clock import Clock
@@ -202,3 +203,18 @@ def _say(text: str) -> None:
     except OSError as error:
         log_ignored(error)
         Display().display(text)
+
+
+def ask_for_yes(question: str) -> bool | None:
+    """Return whether the answer is yes; None if nobody can answer. Without a question, only find that out."""
+    # ansible-runner, and so AWX, gives the playbook a terminal at which nobody sits.
+    if "AWX_ISOLATED_DATA_DIR" in os.environ:
+        return None
+    prompt = f"\n{question} Type yes to start:" if question else ""
+    try:
+        answer = Display().prompt_until(prompt, seconds=None if question else 0)
+    except AnsiblePromptNoninteractive:
+        return None
+    except AnsiblePromptInterrupt:
+        return False
+    return bytes(answer).strip().lower() == b"yes"

@@ -11,13 +11,13 @@ from __future__ import annotations
 import contextlib
 import json
 import os
-from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
 from ...api.errors import Invalid
 from ...compat.drain_journal import current_events
+from ...inputs.files import writing
 from ...work.owner import NotOwner
 
 VERSION = 3
@@ -54,14 +54,14 @@ class Journal:
     def renew(self) -> None:
         """Start an empty journal, and keep the old file beside it as ``….old``."""
         if self.path.exists():
-            with _translating_write_errors(self.path):
+            with writing(self.path, "journal"):
                 self.path.replace(self.path.with_name(f"{self.path.name}.old"))
         self.events, self.whole = [], 0
 
     def note(self, event: str, **values: Any) -> None:
         """Append an event; it is on the disk when this returns."""
         row = {"event": event, **values}
-        with _translating_write_errors(self.path):
+        with writing(self.path, "journal"):
             self.path.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
             with open(self.path, "a+b", opener=private_opener) as file:
                 file.seek(max(0, self.whole - 1))
@@ -110,11 +110,3 @@ def _read_events(path: Path) -> tuple[list[dict[str, Any]], int]:
         if not events or (events[0]["event"] == "begin" and events[0]["version"] in range(1, VERSION + 1)):
             return current_events(events), whole
     raise Invalid(f"{path} is not a journal of this version of pve.mobility. {ADVICE}")
-
-
-@contextlib.contextmanager
-def _translating_write_errors(path: Path) -> Iterator[None]:
-    try:
-        yield
-    except OSError as problem:
-        raise Invalid(f"The journal {path} cannot be written ({problem.strerror}). Choose another file.") from None

@@ -21,7 +21,7 @@ from ..guest.proofs import Proofs
 
 @dataclass(frozen=True, slots=True)
 class Restriction:
-    """A move of one guest refuses an option that does not work for that guest. A move of many leaves the option out.
+    """The guests for which an option does not work.
 
     A move of one guest refuses an option that does not work for it. A move of many leaves it out for that guest.
 

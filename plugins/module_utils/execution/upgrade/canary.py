@@ -38,7 +38,7 @@ def suggest_test_moves(run: UpgradeRun) -> list[str]:
 def _test_move_advice(run: UpgradeRun, done: list[str]) -> list[str]:
     """Return sentences with the command that moves suitable guests to the first finished node."""
     seen, node = run.task.resources(), done[0]
-    homes = {guest.vmid: guest.node for guest in run.lease.record.away}
+    homes = run.lease.record.homes
     guests = canary.candidates((guest for guest in seen.guests if guest.node not in done), node, homes)
     if not guests or _is_tested(run, seen, done, kind=guests[0].type):
         return []

@@ -178,8 +178,7 @@ def abandon(task: UpgradeTask) -> dict[str, Any]:
         f"{guest.label} ran before and is {guest.status} on {guest.node}." for guest in guests.unexpectedly_down(run)
     ]
     where = {guest.vmid: guest.node for guest in task.resources().guests}
-    moved = (row for row in run.lease.record.away if where.get(row.vmid, row.node) != row.node)
-    if away := [f"{row.vmid} ({row.node})" for row in moved]:
+    if away := [f"{vmid} ({home})" for vmid, home in homes.homes_of_absent_guests(run, where).items()]:
         count = format_count(len(away), "guest")
         left.append(f"Not migrated back to the node in parentheses: {count}, {format_short_list(away, 30)}.")
     left += undo_changes(run.lease, task.report).warnings

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from ...api.errors import Invalid
-from ...inputs.files import read_json
+from ...inputs.files import read_json, writing
 from ..executor.journal import private_opener
 
 VERSION = 2
@@ -69,8 +69,6 @@ def write_journal(path: Path, journal: Mapping[str, Any]) -> None:
 @contextmanager
 def writable(path: Path) -> Iterator[None]:
     """Create the folder of a journal, and raise errors of the file system as :class:`Invalid`."""
-    try:
+    with writing(path, "journal"):
         path.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
         yield
-    except OSError as problem:
-        raise Invalid(f"The journal {path} cannot be written: {problem.strerror}.") from None

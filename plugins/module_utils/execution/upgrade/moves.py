@@ -37,6 +37,7 @@ from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
 from ..snapshot.link_speeds import with_link_speeds
 from . import ha_stayers, staying
 from .effect import old_vms
+from .homes import homes_of_absent_guests
 from .meanwhile import guests_running_if_long
 from .readiness import wait_for_moves, wait_for_tasks, wait_until_listed
 from .request import GUESTS_CHECK
@@ -120,7 +121,7 @@ def plan_apart_again(run: UpgradeRun) -> list[Batch]:
     enable_owed_rules(run)
     if not (rules := rules_to_reenable(run.session, run.lease.record)):
         return []
-    homes = {guest.vmid: guest.node for guest in run.lease.record.away}
+    homes = run.lease.record.homes
     state, policy = _read_state_when_idle(run, homes)
     # HA may have brought a guest back meanwhile.
     enable_owed_rules(run)
@@ -149,12 +150,8 @@ def _plan_homing(run: UpgradeRun) -> list[Batch]:
     """
     nodes = run.progress.nodes
     where = {guest.vmid: guest.node for guest in run.task.resources().guests}
-    homes = {}
-    for guest in run.lease.record.away:
-        is_away = where.get(guest.vmid, guest.node) != guest.node
-        home_is_ready = guest.node not in nodes or nodes[guest.node].step is NodeStep.DONE
-        if is_away and home_is_ready:
-            homes[guest.vmid] = guest.node
+    waiting = {name for name, node in nodes.items() if node.step is not NodeStep.DONE}
+    homes = {vmid: home for vmid, home in homes_of_absent_guests(run, where).items() if home not in waiting}
     if not homes:
         return []
     state, policy = _read_state_when_idle(run, homes)
@@ -222,7 +219,7 @@ def plan_protection(run: UpgradeRun) -> list[Batch]:
 
 def _guests_that_must_return(run: UpgradeRun) -> dict[int, str]:
     """Return the home of each moved guest that must return for a rule or for its backups."""
-    homes = {guest.vmid: guest.node for guest in run.lease.record.away}
+    homes = run.lease.record.homes
     if not homes:
         return {}
     state = collect_snapshot(run.session, SnapshotParts(frozenset({"nodes", "guests", "backup", "storages", "tasks"})))

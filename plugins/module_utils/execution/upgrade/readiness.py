@@ -15,10 +15,10 @@ from ...api.read import replication_on
 from ...api.task_list import BACKUP, TaskList
 from ...common.ignoring import ignoring
 from ...common.quantity import format_duration, format_short_list
-from ...model.ha.manager import MOVING
 from ...planning.upgrade.next_step import NodeSeen
 from ...planning.upgrade.window import Window, parse_window
 from ...work.engine import wait
+from ..move.in_progress import shows_no_move
 from ..node import ready
 from ..node.busy import check_of, describe_tasks, tasks_needing
 from ..replication.writes import run_soon
@@ -155,8 +155,7 @@ def wait_for_moves(task: UpgradeTask, vmids: Collection[int]) -> None:
     """Wait for the moves of an interrupted run, because a guest that is locked cannot be planned for."""
 
     def no_guest_is_moving() -> bool:
-        guests = [guest for guest in task.resources().guests if guest.vmid in vmids]
-        return not any(guest.lock == "migrate" or guest.hastate in MOVING for guest in guests)
+        return all(shows_no_move(guest) for guest in task.resources().guests if guest.vmid in vmids)
 
     clock = task.session.clock
     wait(
