@@ -133,6 +133,15 @@ def test_a_node_is_back_when_everything_on_it_is() -> None:
     assert lab.now - before > 30, "it took a while"
 
 
+def test_a_version_is_read_like_the_goal_of_an_upgrade() -> None:
+    lab = start()
+    for typed in ("9.1.x", "9.1.4/5ac30304265fbd8e"):
+        assert ready(lab, node="pve3", version=typed)["version"] == "9.1.4"
+    assert "version" in problems(lab, node="pve3", version="9.2.x")
+    with pytest.raises(Invalid, match="is not a version"):
+        ready(lab, node="pve3", version="newest")
+
+
 def test_what_is_missing_is_said_when_the_time_is_up() -> None:
     lab = start()
     with pytest.raises(TimedOut, match=r"pve3 is not back after 30 s: pve3 has not rebooted yet"):

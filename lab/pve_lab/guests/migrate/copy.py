@@ -375,6 +375,8 @@ def stream_format(kind: str, other: str, volume: Volume, with_snapshots: bool) -
     """How a volume can travel between storages of two types, None when it cannot (volume_transfer_formats)."""
     if kind == "zfspool" or other == "zfspool":
         return "zfs" if kind == other else None
+    if other in {"iscsi", "iscsidirect", "zfs"}:
+        return None
     if kind in _FILES or kind == "btrfs":
         if with_snapshots:
             fits = volume.format in {"qcow2", "vmdk"} and other in _FILES
