@@ -74,13 +74,11 @@ class PoolStore:
         The others apply a write a moment later, and it would look lost.
         """
         if self._wrote_through is not None:
-            try:
+            with ignoring(TransientError):
                 return self._wrote_through.get("/pools", fresh=fresh)
-            except TransientError as error:
-                log_ignored(error)
-                # By the time that a request has failed, the others have the write.
-                self.hosts.avoid(self._wrote_through.host)
-                self._wrote_through = None
+            # By the time that a request has failed, the others have the write.
+            self.hosts.avoid(self._wrote_through.host)
+            self._wrote_through = None
         return self.session.get("/pools", fresh=fresh)
 
     def create(self, pool: str, text: str) -> None:

@@ -14,7 +14,7 @@ from typing import Any
 
 from ...api.session import Session
 from ...common.codec import Malformed, deserialize, serialize
-from ...common.ignoring import log_ignored
+from ...common.ignoring import ignoring
 from ...model.cluster.resources import Guest
 from ...model.records.notes import NoteKind
 from ...model.records.record import REMINDER, WorkRecord
@@ -128,9 +128,7 @@ def _owed_in_record(record: WorkRecord | None) -> Owed:
 
     Entries that were edited are ignored.
     """
-    try:
+    with ignoring(Malformed):
         owed = deserialize(_Note, record.data if record is not None else {}).owed
-    except Malformed as error:
-        log_ignored(error)
-        return {}
-    return {action: vmids for action, vmids in owed.items() if action in ACTIONS and vmids}
+        return {action: vmids for action, vmids in owed.items() if action in ACTIONS and vmids}
+    return {}

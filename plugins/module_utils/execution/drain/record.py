@@ -14,7 +14,7 @@ from typing import Any
 from ...api.errors import Conflict, Invalid, TaskFailed
 from ...api.session import Session
 from ...common.codec import Malformed, deserialize
-from ...common.ignoring import ignoring, log_ignored
+from ...common.ignoring import ignoring
 from ...model.cluster.resources import Guest
 from ...model.moves.move import changes_by_move
 from ...model.records.guest_changes import merge_changes
@@ -58,12 +58,10 @@ def open_moves(record: WorkRecord) -> OpenMoves:
 
     The debts do not depend on them.
     """
-    try:
+    with ignoring(Malformed):
         found = deserialize(OpenMoves, record.data if record.kind == KIND else {})
-    except Malformed as error:
-        log_ignored(error)
-        return OpenMoves()
-    return found if all(map(str.isprintable, found.options.values())) else OpenMoves()
+        return found if all(map(str.isprintable, found.options.values())) else OpenMoves()
+    return OpenMoves()
 
 
 class DrainRecord(ExitStack):

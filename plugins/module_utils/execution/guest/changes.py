@@ -11,7 +11,7 @@ from typing import Any
 from ...api import read
 from ...api.errors import ApiError, Locked, MobilityError, PermissionDenied, TransientError
 from ...api.session import Session
-from ...common.ignoring import ignoring, log_ignored
+from ...common.ignoring import ignoring
 from ...common.quantity import join_with_and
 from ...model.cluster.resources import Guest, Resources
 from ...model.guests.guest_config import GuestConfig
@@ -72,11 +72,9 @@ def describe_changes(session: Session, record: WorkRecord, seen: Resources | Non
     for changes, guest in _changed_guests(record, seen or session.retry(lambda: read_resources(session))):
         if not (changes.discs or changes.storages):
             continue
-        try:
+        different = "it could not be read whether it has the ISOs and storages that it had"
+        with ignoring(ApiError):
             different = _differences(read.config(session, guest), changes)
-        except ApiError as error:
-            log_ignored(error)
-            different = "it could not be read whether it has the ISOs and storages that it had"
         if different:
             found[guest.vmid] = f"{guest.label} is on {guest.node}, and {different}."
     return found

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 from ...api.errors import ApiError
 from ...api.session import Session
-from ...common.ignoring import log_ignored
+from ...common.ignoring import ignoring
 from ...common.quantity import format_short_list, singular_or_plural
 from ...model.cluster.condition import IO_ERROR, guest_status
 
@@ -61,11 +61,9 @@ def find_full_pool(session: Session, node: str, storages: Sequence[str], lines: 
     log = "\n".join(lines)
     if not _MAY_BE_FULL.search(log):
         return None
-    try:
+    halted = None
+    with ignoring(ApiError):
         halted = _halted_vms(session, node, storages)
-    except ApiError as error:
-        log_ignored(error)
-        halted = None
     if _NO_SPACE not in log and not halted:
         return None
     return FullPool(node, storages, halted)

@@ -20,7 +20,7 @@ from ...api.task_list import (
     guest_history,
     search_tasks,
 )
-from ...common.ignoring import ignoring, log_ignored
+from ...common.ignoring import ignoring
 from ...inputs.placement import identities_in, renamed_guests_in, with_verdicts
 from ...model.cluster.resources import Node, Resources
 from ...model.guests.guest_config import parse_guest_config
@@ -102,17 +102,15 @@ def _has_new_mac(known: Identity, now: Identity | None) -> bool:
 
 def _was_not_recreated(session: Session, seen: Resources, vmid: int, since: int) -> bool:
     """Return whether no node has made a guest with this ID since then. False if that cannot be seen."""
-    try:
+    with ignoring(ApiError):
         rights = read_rights(session)
         for node in seen.nodes:
             if not node.online or not rights.may(f"/nodes/{node.name}", "Sys.Audit"):
                 return False
             if guest_history(session, vmid, node.name).of_type(*CREATIONS).after(since):
                 return False
-    except ApiError as error:
-        log_ignored(error)
-        return False
-    return True
+        return True
+    return False
 
 
 def with_recognized_guests(session: Session, options: dict[str, Any]) -> dict[str, Any]:

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 from ...api.errors import ApiError, Unsupported
 from ...api.session import Session
-from ...common.ignoring import log_ignored
+from ...common.ignoring import ignoring
 from ...model.cluster.resources import Guest
 from ...model.guests.precondition import Precondition
 from ...model.moves.move import MoveFacts
@@ -66,18 +66,14 @@ def _firewall_is_off(session: Session, guest: Guest) -> bool:
 
     Only connections that the guest's firewall has marked are taken along. Both switches are off by default.
     """
-    try:
+    with ignoring(ApiError):
         if not session.get("/cluster/firewall/options", fresh=FRESH_S).get("enable"):
             return True
         return not session.get(f"{guest.path}/firewall/options").get("enable")
-    except ApiError as error:
-        log_ignored(error)
-        return False
+    return False
 
 
 def _target_supports_conntrack(session: Session, facts: MoveFacts) -> bool:
-    try:
+    with ignoring(ApiError):
         return parse_version(session.get(f"/nodes/{facts.target.name}/version", fresh=FRESH_S).get("version")) >= (9, 0)
-    except ApiError as error:
-        log_ignored(error)
-        return False
+    return False

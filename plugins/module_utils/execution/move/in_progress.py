@@ -91,12 +91,10 @@ def may_be_moving(session: Session, guest: Guest) -> bool:
 
     After a move to another cluster, a source guest that is kept stays locked for ever. So only a task shows a move.
     """
-    try:
+    with ignoring(ApiError):
         history = guest_history(session, guest.vmid, guest.node)
-    except ApiError as error:
-        log_ignored(error)
-        return True
-    return bool(history.of_type(guest.task_type).running())
+        return bool(history.of_type(guest.task_type).running())
+    return True
 
 
 def locked_error(session: Session, guest: Guest, lock: str) -> Locked:

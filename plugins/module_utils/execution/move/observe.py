@@ -303,12 +303,10 @@ class MoveObserver:
 
     def current(self, node: str) -> GuestOnNode | None:
         """Return the guest on a node, None if it is not there. Exact within a second, unlike /cluster/resources."""
-        try:
+        with ignoring(NotFound):
             guest = read.refreshed_guest(self.session, replace(self.moving.guest, node=node))
-        except NotFound as error:
-            log_ignored(error)
-            return None
-        return GuestOnNode(node, guest.status, guest.lock)
+            return GuestOnNode(node, guest.status, guest.lock)
+        return None
 
 
 def _is_settled_in_ha(ha: HaStatus, moving: MoveHandle) -> bool:

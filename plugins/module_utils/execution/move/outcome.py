@@ -13,7 +13,7 @@ from ...api.errors import ApiError, Blocked, Lost, MobilityError, NodeUnreachabl
 from ...api.upid import Upid
 from ...checks.condition import stranded_finding
 from ...common.codec import serialize
-from ...common.ignoring import ignoring, log_ignored
+from ...common.ignoring import ignoring
 from ...model.cluster.condition import Condition
 from ...model.cluster.move_failure import explain_move, find_symptom
 from ...model.verdicts.protection import lost_by_move
@@ -258,11 +258,9 @@ def _explain_ha_override(follower: MoveObserver, node: str) -> str:
     moving = follower.moving
     if not node:
         return ""
-    try:
+    rules = []
+    with ignoring(ApiError):
         rules = [rule for rule in read.ha_rules(follower.session) if rule.active and moving.sid in rule.sids]
-    except ApiError as error:
-        log_ignored(error)
-        rules = []
     # A rule about nodes says why; one about other resources may be the reason.
     found = [rule for rule in rules if rule.prefers(node, moving.target)] or rules
     names = [f"HA group {rule.id}" if rule.group else f"HA rule {rule.id}" for rule in found]

@@ -29,7 +29,7 @@ from ...checks.capacity import MEMORY
 from ...checks.condition import stranded_finding
 from ...checks.finding import Finding, Severity
 from ...checks.judge import RISKS, judge_move
-from ...common.ignoring import log_ignored
+from ...common.ignoring import ignoring
 from ...common.quantity import and_more
 from ...model.cluster.condition import Condition
 from ...model.cluster.resources import Guest, Resources, memory_by_vmid, with_least_memory
@@ -429,12 +429,10 @@ def _rank_target(request: MoveRequest, facts: MoveFacts, findings: Sequence[Find
 
 
 def _read_precondition(session: Session, guest: Guest) -> Precondition:
-    try:
+    with ignoring(NotImplementedByRelease):
         return parse_precondition(session.get(f"{guest.path}/migrate"))
-    except NotImplementedByRelease as error:
-        log_ignored(error)
-        # Containers on 8.4 have no such call.
-        return Precondition(read.is_running(session, guest))
+    # Containers on 8.4 have no such call.
+    return Precondition(read.is_running(session, guest))
 
 
 def _choose_mode(guest: Guest, wanted: str, running: bool) -> Mode:

@@ -165,13 +165,12 @@ def _judge_abandoned(moving: MoveHandle, guest: GuestOnNode, now: float) -> Move
         moving.abandoned_since = now
     if now - moving.abandoned_since < SETTLE:
         return GOING
-    tool = "qm" if moving.type == "qemu" else "pct"
     steps = ["unlock"] if guest.lock else []
     if guest_condition(guest.status) is Condition.PAUSED and not moving.was_paused:
         steps.append("resume")
     elif guest_condition(guest.status) is Condition.STOPPED and moving.was_running and not moving.ha:
         steps.append("start")
-    commands = "; ".join(f"{tool} {step} {moving.vmid}" for step in steps)
+    commands = "; ".join(f"{moving.guest.tool} {step} {moving.vmid}" for step in steps)
     remedy = [f"Finish the migration on {guest.node}: {commands}."] if steps else []
     if moving.ha:
         remedy.append(

@@ -44,14 +44,10 @@ def longest_s(groups: Sequence[Sequence[Shutdown]]) -> int:
     return sum(patience_s(item.chosen_s) + item.startup.up_s for group in groups for item in group)
 
 
-def _tool(item: Shutdown) -> str:
-    return "qm" if item.guest.type == "qemu" else "pct"
-
-
 def _shutdown_command(item: Shutdown) -> str:
     if item.guest.condition is Condition.STRANDED:
         return f"qm stop {item.guest.vmid}"
-    return f"{_tool(item)} shutdown {item.guest.vmid} --timeout {item.chosen_s or STOP_TIMEOUT_S}"
+    return f"{item.guest.tool} shutdown {item.guest.vmid} --timeout {item.chosen_s or STOP_TIMEOUT_S}"
 
 
 def _wait_command(item: Shutdown, seconds: int) -> str:
@@ -63,7 +59,7 @@ def _wait_command(item: Shutdown, seconds: int) -> str:
 def _start_command(item: Shutdown) -> str:
     """Return the command that starts a guest now, or else as soon as it has gone off."""
     guest = item.guest
-    start = f"{_tool(item)} start {guest.vmid}"
+    start = f"{guest.tool} start {guest.vmid}"
     later = shlex.quote(f"{_wait_command(item, LATE_S)} && {start}")
     delay = f"; sleep {item.startup.up_s}" if item.startup.up_s else ""
     return f"{start} || systemd-run --unit={_LATE_UNIT}-{guest.vmid} --collect sh -c {later}{delay}"
@@ -108,8 +104,7 @@ def state_of_step(session: Session, host: Host, node: str) -> str:
 
 def command_to_stop(guest: Guest) -> str:
     """Return the commands that stop a guest by force after a failed step, without the node starting it again."""
-    tool = "qm" if guest.type == "qemu" else "pct"
-    return f"systemctl stop {_LATE_UNIT}-{guest.vmid}; {tool} stop {guest.vmid}"
+    return f"systemctl stop {_LATE_UNIT}-{guest.vmid}; {guest.tool} stop {guest.vmid}"
 
 
 def forget_step(host: Host) -> None:

@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from functools import cache, partial
 
 from ...api.errors import Lost
-from ...common.ignoring import log_ignored
+from ...common.ignoring import ignoring
 from ...model.replication.replica_failure import load_key_command
 from ...model.storage.disk import DiskKind
 from ...model.verdicts.replica import dataset_of
@@ -24,12 +24,10 @@ def with_loaded_keys(run: Recovery, items: Iterable[Casualty]) -> list[Casualty]
     for item in items:
         node = item.guest.node
         names = [dataset_of(run.state, disk.volid) for disk in item.config.disks if disk.kind is not DiskKind.UNUSED]
-        try:
+        roots = []
+        # If the node does not answer, the start will show it.
+        with ignoring(Lost):
             roots = locked_roots(names, datasets(node)) if any(names) else []
-        except Lost as error:
-            log_ignored(error)
-            # The start will show it.
-            roots = []
         if roots:
             commands = load_key_command(roots)
             run.result.of(item.guest).fail(f"the key of its disks is not loaded (run on {node}: {commands})")

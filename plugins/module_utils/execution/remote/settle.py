@@ -151,10 +151,9 @@ class Settlement:
 
     def _unlock_and_start(self, side: Side, guest: Guest, ours: bool = True) -> Steps:
         """Unlock the current copy, and start or resume it if it ran before. Return whether it is as it was."""
-        tool = "qm" if guest.type == "qemu" else "pct"
         wanted = self.transfer.status
         if guest.lock == "migrate":
-            unlocked = ours and self._run_or_suggest(side, guest.node, f"{tool} unlock {guest.vmid}", "unlock it")
+            unlocked = ours and self._run_or_suggest(side, guest.node, f"{guest.tool} unlock {guest.vmid}", "unlock it")
             if not unlocked:
                 self.result.problems.append(f"It is still locked on {guest.node}.")
                 return False

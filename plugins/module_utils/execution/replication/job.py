@@ -16,7 +16,7 @@ from ...api.read import cluster_time
 from ...api.replication_log import read_failure
 from ...api.session import Session
 from ...checks.locks import stale_lock_remedy
-from ...common.ignoring import log_ignored
+from ...common.ignoring import ignoring
 from ...model.replication.jobs import ReplicationJob
 from ...model.state import ClusterState
 from ...model.verdicts.replica import Replica, judge_replica
@@ -240,14 +240,12 @@ def _write_due_changes(session: Session, request: ReplicationRequest, todo: Gues
     """
     done: list[JobChange] = []
     for _attempt in range(RACES):
-        try:
+        with ignoring(Raced):
             for change in todo.due:
                 write_job_change(session, change, todo.cleanup(change.job, request.cleanup))
                 done.append(change)
             return Replicator(session, request=request, plan=todo, done=done)
-        except Raced as error:
-            log_ignored(error)
-            todo = decide_jobs(session, request)
+        todo = decide_jobs(session, request)
     raise Conflict(
         f"Another user is changing the replication jobs of {todo.guest.label} at the same time. Run this again.",
         guest=todo.guest.vmid,

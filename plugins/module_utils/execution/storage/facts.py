@@ -12,7 +12,7 @@ from ...api import read
 from ...api.errors import ApiError, NotFound, PermissionDenied, Unsupported
 from ...api.session import Session
 from ...checks.devices import TPM_ADDRESS_SINCE
-from ...common.ignoring import ignoring, log_ignored
+from ...common.ignoring import ignoring
 from ...common.propstring import parse_int
 from ...common.spelling import suggest_name
 from ...model.cluster.node_facts import package_fields
@@ -155,11 +155,9 @@ def _planned_status(session: Session, node: str, definition: Mapping[str, Any]) 
 
 def read_balancing(session: Session) -> ClusterOptions | None:
     """Return the options that say when HA moves guests by itself; None if the user may not read them."""
-    try:
+    with ignoring(PermissionDenied):
         return parse_cluster_options(read.datacenter_options(session))
-    except PermissionDenied as error:
-        log_ignored(error)
-        return None
+    return None
 
 
 def with_machine(session: Session, move: DiskMove) -> DiskMove:
@@ -229,13 +227,11 @@ def _list_source_volumes(session: Session, guest: Guest, storage: str, with_clon
 
     :param with_clones: whether to list the volumes of all other guests too, which may be linked clones of a template.
     """
-    try:
+    with ignoring(ApiError):
         listed = read.volumes(session, guest.node, storage, None if with_clones else guest.vmid)
         return [item for item in listed if item.content in DISKS]
-    except ApiError as error:
-        log_ignored(error)
-        # Not permitted, or the storage is not active: the sizes are then those of the configuration.
-        return []
+    # Not permitted, or the storage is not active: the sizes are then those of the configuration.
+    return []
 
 
 def _is_clone(volume: StoredVolume, disk: Disk) -> bool:
@@ -260,11 +256,9 @@ def _read_running_and_machine(
 
 
 def _qemu_server_version(session: Session, node: str) -> Version:
-    try:
+    with ignoring(PermissionDenied):
         packages = package_fields(session.get(f"/nodes/{node}/apt/versions", fresh=60.0) or ())["packages"]
-    except PermissionDenied as error:
-        log_ignored(error)
-        # Any user may ask for the release, and 9.2 brings a qemu-server that is new enough.
-        release = parse_version(session.get(f"/nodes/{node}/version").get("version"))
-        return TPM_ADDRESS_SINCE if release >= (9, 2) else ()
-    return parse_version(packages.get("qemu-server"))
+        return parse_version(packages.get("qemu-server"))
+    # Any user may ask for the release, and 9.2 brings a qemu-server that is new enough.
+    release = parse_version(session.get(f"/nodes/{node}/version").get("version"))
+    return TPM_ADDRESS_SINCE if release >= (9, 2) else ()

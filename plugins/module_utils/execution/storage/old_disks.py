@@ -11,7 +11,7 @@ from ...api.session import Session
 from ...checks.finding import Finding
 from ...checks.sources import check_source_snapshots, check_source_users
 from ...checks.zfs import describe_snapshots
-from ...common.ignoring import ignoring, log_ignored
+from ...common.ignoring import ignoring
 from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import GuestConfig
 from ...model.storage.disk import DiskKind
@@ -52,19 +52,16 @@ def old_disk_rows(
     old = [disk for disk in unused if disk.volid in copied or _may_be_earlier_source(request, disk.storage)]
     if not old:
         return []
-    try:
+    verdicts = {}
+    with ignoring(ApiError):
         verdicts = volume_gate.judge_unused_disks(session, guest, (disk.volid for disk in old))
-    except ApiError as error:
-        log_ignored(error)
-        verdicts = {}
-    tool = "qm" if guest.type == "qemu" else "pct"
     rows = []
     for disk in old:
         reason = _reason_to_keep(config, disk.volid, verdicts.get(disk.key))
         snapshots = () if reason else _read_snapshots(session, guest, disk.volid)
         if snapshots:
             reason = f"that would destroy {describe_snapshots(snapshots)}"
-        command = "" if reason else f"{tool} set {guest.vmid} --delete {disk.key}"
+        command = "" if reason else f"{guest.tool} set {guest.vmid} --delete {disk.key}"
         rows.append({"key": disk.key, "volid": disk.volid, "command": command, "reason": reason})
         if snapshots is None:
             rows[-1]["caution"] = "it is unknown whether that destroys ZFS snapshots of other tools"

@@ -107,8 +107,7 @@ def orphan_warning(guest: Guest, verdict: VolumeVerdict) -> str:
     )
     if not verdict.delete_command:
         return f"{warning} Do not delete it yet: {verdict.reason}."
-    tool = "qm" if guest.type == "qemu" else "pct"
     return (
         f"{warning} If nobody needs its data, delete it ({verdict.delete_command}), or add it to the guest as an"
-        f" unused disk ({tool} rescan --vmid {guest.vmid})."
+        f" unused disk ({guest.tool} rescan --vmid {guest.vmid})."
     )

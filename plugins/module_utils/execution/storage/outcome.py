@@ -12,7 +12,7 @@ from ...api.errors import ApiError, Lost, MaybeSent, MobilityError, TaskFailed
 from ...api.progress import Progress
 from ...api.session import Session
 from ...api.task_list import TaskStatus
-from ...common.ignoring import log_ignored
+from ...common.ignoring import ignoring
 from ...model.cluster.move_failure import explain_disk_move, find_symptom
 from ...model.guests.guest_config import GuestConfig
 from ...model.storage.disk import Disk, DiskKind
@@ -113,11 +113,9 @@ def find_leftover_volumes(session: Session, work: DiskWork, config: GuestConfig,
     """Return orphans of the guest on the storages that this work has used."""
     used = {work.request.storage} | {str(row["from"]).partition(":")[0] for row in work.moves}
     used |= {str(step.disk.storage) for step in work.steps}
-    try:
+    with ignoring(ApiError):
         return find_orphans(session, work.guest, config, used, fresh)
-    except ApiError as error:
-        log_ignored(error)
-        return Orphans((), tuple(sorted(used)))
+    return Orphans((), tuple(sorted(used)))
 
 
 def failed_disk_error(

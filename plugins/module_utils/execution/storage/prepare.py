@@ -27,7 +27,7 @@ from ...checks.finding import Finding
 from ...checks.judge import judge_disks
 from ...checks.locks import lock_remedy
 from ...common.grouped import group_by_key
-from ...common.ignoring import log_ignored
+from ...common.ignoring import ignoring
 from ...common.spelling import suggest_name
 from ...model.cluster.resources import Guest, Resources
 from ...model.guests.guest_config import GuestConfig
@@ -323,7 +323,7 @@ def _judge(decision: DiskDecision, work: DiskWork) -> None:
 
 def _find_orphans_on_node(session: Session, guest: Guest, config: GuestConfig) -> Orphans:
     """Return orphans on any storage of the node that holds disks, because earlier storages of the disks are unknown."""
-    try:
+    with ignoring(ApiError):
         known = parse_storage_places(session.get(f"/nodes/{guest.node}/storage"), ())
         holding = [item.id for item in known.values() if item.active and accepted_disk_content(item.content)]
         found = find_orphans(session, guest, config, holding)
@@ -331,6 +331,4 @@ def _find_orphans_on_node(session: Session, guest: Guest, config: GuestConfig) -
             # One of them may be the source of that move, which is about to be deleted.
             return Orphans((), found.unseen)
         return found
-    except ApiError as error:
-        log_ignored(error)
-        return Orphans()
+    return Orphans()

@@ -32,8 +32,7 @@ def set_guest_options(run: UpgradeRun, guest: Guest, options: Mapping[str, str])
 
 def command_to_set(guest: Guest, options: Mapping[str, str]) -> str:
     """Return the command that does :func:`set_guest_options` on the guest's node."""
-    tool = "qm" if guest.type == "qemu" else "pct"
-    return f"{tool} set {guest.vmid} {shlex.join(_as_arguments(_parameters(guest, options)))}"
+    return f"{guest.tool} set {guest.vmid} {shlex.join(_as_arguments(_parameters(guest, options)))}"
 
 
 def set_ha_state(run: UpgradeRun, sid: str, state: str) -> None:

@@ -105,6 +105,11 @@ class Guest:
         return f"/nodes/{self.node}/{self.type}/{self.vmid}"
 
     @property
+    def tool(self) -> str:
+        """The command that manages the guest on its node."""
+        return "qm" if self.type == "qemu" else "pct"
+
+    @property
     def task_type(self) -> str:
         """The type of the task that performs the guest's migration."""
         return "qmigrate" if self.type == "qemu" else "vzmigrate"

@@ -18,10 +18,9 @@ def start_command(guest: Guest, *, unlock: bool = False) -> str:
     :param unlock: whether the lock of a move is known to be stale, and is to be removed. Such a lock could also
         guard a guest that runs elsewhere.
     """
-    tool = "pct" if guest.type == "lxc" else "qm"
     steps = []
     if unlock and guest.lock in MOVE_LOCKS:
-        steps.append(f"{tool} unlock {guest.vmid}")
+        steps.append(f"{guest.tool} unlock {guest.vmid}")
     if guest.hastate == "error":
         steps.append(f"ha-manager set {guest.sid} --state disabled")
         steps.append(f"sleep {HA_NOTICES_S}")
@@ -34,5 +33,5 @@ def start_command(guest: Guest, *, unlock: bool = False) -> str:
             if guest.managed:
                 # The stop is only a request to HA, which would carry it out after the start.
                 steps.append(f"qm wait {guest.vmid}")
-        steps.append(f"{tool} start {guest.vmid}")
+        steps.append(f"{guest.tool} start {guest.vmid}")
     return "; ".join(steps)

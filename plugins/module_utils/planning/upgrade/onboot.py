@@ -43,7 +43,7 @@ def with_onboot(plan: Plan, state: ClusterState, keep_stopped: bool = False) -> 
         why = f"it is {condition} and has onboot, so the reboot of {stay.node} will {verb} it"
         remedy = "to prevent that, run rolling_upgrade with keep_stopped=true"
         if keep_stopped and lock == "backup":
-            tool = "qm" if guests[stay.guest].type == "qemu" else "pct"
+            tool = guests[stay.guest].tool
             remedy = f"remove the lock ({tool} unlock {stay.guest})"
             problems.append(f"keep_stopped cannot keep {stay.label} off, because it has a backup lock: {remedy}.")
         elif keep_stopped:
