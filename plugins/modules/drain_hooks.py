@@ -29,7 +29,7 @@ options:
     required: true
   step:
     description:
-      - V(load) checks O(files) as C(--syntax-check) would.
+      - V(load) checks O(files) as C(--syntax-check) would, and that the role's report can be written.
       - V(wait) waits for migrations in progress from the node, V(wait_back) for those to it.
       - V(start) starts the guests that the drain has shut down, while it follows the end of maintenance mode.
       - V(add) records O(guests). V(due) returns the recorded guests that run again.

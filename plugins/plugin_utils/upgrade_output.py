@@ -47,7 +47,7 @@ class UpgradeTerminal:
 
     def confirm(self, question: str) -> None:
         if not self.variables["auto"] and not ask_for_yes(question):
-            raise Invalid(f"Nothing was started: the answer was not yes. {_AUTO}")
+            raise Invalid(f"The answer was not yes. {_AUTO}")
 
     def show_plan(self, plan: Plan, state: ClusterState, policy: UpgradePolicy, forecast: WindowForecast) -> None:
         plain = plan.as_dict()

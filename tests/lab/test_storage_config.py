@@ -108,3 +108,12 @@ def test_the_order_of_lists_varies(lab: Lab) -> None:
         lab.advance(1)
     assert {frozenset(text.split(",")) for text in seen} == {frozenset({"pve1", "pve2", "old"})}
     assert len(seen) > 1
+
+
+@pytest.mark.parametrize("order", [list, reversed])
+def test_a_pool_of_ceph_is_not_the_zfs_pool_of_the_same_name(order):
+    storages = [("tank", {"type": "zfspool", "pool": "vms"}), ("ceph", {"type": "rbd", "pool": "vms"})]
+    guests = {100: {"node": "pve1", "disk": "tank:1G"}, 101: {"node": "pve1", "disk": "ceph:1G"}}
+    lab = Lab.from_dict({"nodes": ["pve1", "pve2"], "storages": dict(order(storages)), "guests": guests})
+    for storage, vmid in (("tank", 100), ("ceph", 101)):
+        assert [int(row["vmid"]) for row in lab.get(f"/nodes/pve1/storage/{storage}/content")] == [vmid]

@@ -112,8 +112,8 @@ def _read_places(definition: Section, kind: StorageType, spec: Map, cluster: Clu
     key = cluster.storages.backing_key(definition.id)
     limited = cluster.storages.nodes(definition.id)
     if kind.shared or definition.values.get("shared") == "1":
-        existing = next((place for node, name, place in cluster.storages.backings() if name == key), None)
-        if existing is None:
+        holders = {node for node, name, _place in cluster.storages.backings() if name == key}
+        if not holders or (kind.shared and None not in holders):
             place = Backing(key, size, used, online, thin, kind=kind.name, speed=speed, filled=filled)
             cluster.storages.add_backing(key, place, None)
         for node, value in per_node.rest():

@@ -360,6 +360,9 @@ class Storages:
 
     def _backing(self, section: Section, node: str) -> Backing | None:
         key = _backing_key(section)
+        if section.type in SHARED_TYPES and key in self._shared:
+            # A pool of the node may have the same name.
+            return self._shared[key]
         return self._local.get((node, key)) or self._shared.get(key)
 
     def pipe(self, backing: Backing, direction: str) -> Pipe:

@@ -6,7 +6,8 @@
     step: load
     node: "{{ drain_node_name }}"
     files: ["{{ drain_node_before_drain }}", "{{ drain_node_after_drain }}"]
-  when: drain_node_hook_names != []
+  # Before maintenance mode ends.
+  when: drain_node_hook_names != [] or drain_node_report is truthy
 
 - name: Find out what the drain has set
   pve.mobility.status_info:

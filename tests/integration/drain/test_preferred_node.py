@@ -25,6 +25,8 @@ def test_auto_uses_maintenance_mode_only_where_it_is_needed(guest_stays):
     with running_lab(CLUSTER | {"node_defaults": {"release": 9.3}}) as lab:
         drained = play("pve.mobility.evacuate_node", lab, variables=variables)
         assert drained.code == 0 and drained.text.count("Draining pve1") == 1, drained.text
+        mistyped = {"node": "pve1", "state": "returned", "report": "nowhere/return.html"}
+        assert "cannot be written" in play("pve.mobility.evacuate_node", lab, variables=mistyped).text
         mode = lab.api("/cluster/ha/status/manager_status")["manager_status"]["node_status"]["pve1"]
         assert mode == ("online" if guest_stays else "maintenance")
         play("pve.mobility.evacuate_node", lab, variables={"node": "pve1", "state": "returned"})

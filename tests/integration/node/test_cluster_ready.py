@@ -138,8 +138,9 @@ def test_a_version_is_read_like_the_goal_of_an_upgrade() -> None:
     for typed in ("9.1.x", "9.1.4/5ac30304265fbd8e"):
         assert ready(lab, node="pve3", version=typed)["version"] == "9.1.4"
     assert "version" in problems(lab, node="pve3", version="9.2.x")
-    with pytest.raises(Invalid, match="is not a version"):
-        ready(lab, node="pve3", version="newest")
+    for typed in ("newest", "9,3", "9-3", "9.1,5"):
+        with pytest.raises(Invalid, match="is not a version"):
+            ready(lab, node="pve3", version=typed)
 
 
 def test_what_is_missing_is_said_when_the_time_is_up() -> None:

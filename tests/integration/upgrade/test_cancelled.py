@@ -67,7 +67,7 @@ def test_a_later_job_can_forbid_to_shut_guests_down(tmp_path):
         assert guests(lab)[120]["status"] == "running"
 
 
-@pytest.mark.parametrize(("answer", "outcome"), [("no", "the answer was not yes"), ("yes", "Upgrading pve2")])
+@pytest.mark.parametrize(("answer", "outcome"), [("no", "The answer was not yes"), ("yes", "Upgrading pve2")])
 def test_the_plan_is_confirmed_at_a_terminal(tmp_path, answer, outcome):
     with running_lab(CLUSTER, speed=60.0) as lab:
         inventory = write(tmp_path, lab.info["control"], lab.info["nodes"])

@@ -27,7 +27,7 @@ from ...common.spelling import suggest_name, unknown_node_message
 from ...model.cluster.ceph import WAIT, Objection
 from ...model.ha.maintenance import parse_maintenance
 from ...model.replication.jobs import ReplicationJob
-from ...model.software.release import format_version, parse_version
+from ...model.software.release import format_version, parse_typed_version
 from ...model.software.version import is_older_version
 from ...model.storage.storages import parse_storage
 from ...work.engine import wait
@@ -139,9 +139,7 @@ def from_options(options: Mapping[str, Any]) -> ReadyRequest:
     """
     if (options.get("timeout") or 0) < 0:
         raise Invalid("timeout must be at least 0 seconds (0 checks once).")
-    version = format_version(parse_version(options.get("version")))
-    if options.get("version") and not version:
-        raise Invalid(f"version: {options['version']} is not a version. Write it as in 9.2.11.")
+    version = format_version(parse_typed_version(options["version"])) if options.get("version") else None
     checks, accept = options.get("checks"), unique_names(options.get("accept"))
     accept_ceph = tuple(name.upper() for name in accept if re.fullmatch(r"[A-Za-z]+_\w+", name))
     known = (*CHECKS, *NODE_CHECKS)

@@ -18,7 +18,7 @@ from ...planning.recovery.plan import Rescue
 _COUNTED = {
     "planned": "can be recovered",
     "booted": "booted",
-    "started": "started, but not seen to boot",
+    "started": "started (boot not seen)",
     "stopped": "recovered and left off",
     "ha": "left to HA",
     "blocked": "blocked",

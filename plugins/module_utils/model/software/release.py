@@ -10,6 +10,8 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 
+from ...common.errors import Invalid
+
 Version = tuple[int, ...]
 """A full version of pve-manager: 9.2.33 is (9, 2, 33). Unknown is (), which is older than every version."""
 Release = tuple[int, int]
@@ -59,6 +61,16 @@ def parse_version(text: str | None) -> Version:
     """
     match = re.match(r"\d+(\.\d+)*", text or "")
     return tuple(map(int, match[0].split("."))) if match else ()
+
+
+def parse_typed_version(text: str) -> Version:
+    """Parse a version that a user has typed, such as ``9.2.x`` or ``9.2.11/5ac30304``.
+
+    :raises Invalid: it is none. ``9,3`` must not be taken for 9.
+    """
+    if not re.fullmatch(r"\d+(\.\d+)*(\.[x*])?|\d+(\.\d+)+[-~+/ ].*", text.strip()):
+        raise Invalid(f"{text} is not a version: write it as pve-manager reports it, such as 9.2.11.")
+    return parse_version(text.strip())
 
 
 def format_version(version: Version) -> str:

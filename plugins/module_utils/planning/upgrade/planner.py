@@ -10,13 +10,12 @@ from functools import partial
 
 from ...checks.lifelines import with_all_consents
 from ...checks.tasks import after_temporary_tasks
-from ...common.errors import Invalid
 from ...common.grouped import group_by_key
 from ...common.quantity import format_short_list
 from ...model.cluster.resources import Node
 from ...model.ha.ha_config import HaRule
 from ...model.records.record import WorkRecord
-from ...model.software.release import Version, parse_version
+from ...model.software.release import Version, parse_typed_version
 from ...model.state import ClusterState
 from ...model.verdicts.pending_undo import deferred_returns
 from ..drain import findings_as_sentences, version_of
@@ -187,10 +186,7 @@ def _goal_version(policy: UpgradePolicy, known: dict[str, Version]) -> Version:
     """Return the version to upgrade to: the given one, or else one above those of all nodes."""
     if policy.goal is None:
         return version_above_all(known)
-    goal = parse_version(policy.goal)
-    if not goal:
-        raise Invalid(f"{policy.goal} is not a version: write it as pve-manager reports it, such as 9.2.11.")
-    return goal
+    return parse_typed_version(policy.goal)
 
 
 def _classify_nodes(
