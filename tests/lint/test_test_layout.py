@@ -31,5 +31,6 @@ def test_the_rule_sees_each_form_of_import(line: str) -> None:
     assert imports_a_test(line)
 
 
-def test_each_integration_test_is_in_a_feature_folder() -> None:
-    assert list(TESTS.glob("integration/test_*.py")) == [], "See Feature folders in docs/testing.md."
+@pytest.mark.parametrize("folder", ["unit", "integration"])
+def test_each_test_is_in_a_feature_folder(folder: str) -> None:
+    assert list(TESTS.glob(f"{folder}/test_*.py")) == [], "See Feature folders in docs/testing.md."

@@ -170,6 +170,6 @@ TESTS = (
     "tests/unit/guards",
     "tests/unit/checks/test_shutdowns.py",
     "tests/unit/replication/test_replica_set.py",
-    "tests/unit/test_task_list.py",
+    "tests/unit/api/test_task_list.py",
 )
 """A guard deserves a quick test of its own, in which nothing else can make the same objection."""
