@@ -1345,11 +1345,9 @@ releases:
         and left other VMs off.
       - drain - no longer stops at the lock of a backup after it has waited for a
         replication, or at that of a migration that ended while the cluster was read.
-      - drain, drain_storage, migrate, move_disk, rolling_upgrade - a VM that was still
-        booting missed the request to shut down, so the run failed or HA killed the
-        VM. It now gets two minutes from its start, unless its guest agent answers.
-      - drain_storage, move_disk - the shutdown of a guest failed if a backup started
-        just before it. The shutdown now waits until the backup has finished.
+      - drain, drain_storage, migrate, move_disk, rolling_upgrade - a VM that was
+        still booting missed the request to shut down, so the run failed or HA killed
+        the VM. It now gets two minutes from its start, unless its guest agent answers.
       - drain, migrate, move_disk, rolling_upgrade - a guest that went off after its
         shutdown had timed out stayed off. It is now watched for as long again, and
         after that the next run starts it.
@@ -1371,6 +1369,8 @@ releases:
       - drain, rolling_upgrade - when memory is short, ``max_down`` decides which
         guests stay up, then HA, and then the least downtime. The largest guests got
         the room before.
+      - drain_storage, move_disk - the shutdown of a guest failed if a backup started
+        just before it. The shutdown now waits until the backup has finished.
       - export - advises a migration network only if the nodes have a spare one, and
         names it.
       - export, drift, replication_policy - do not say that HA may start a guest without
@@ -1416,7 +1416,8 @@ releases:
       - rolling_upgrade - guests that are on each other's home return by way of a
         third node.
       - rolling_upgrade - guests that were shut down stayed off while the reboot waited
-        for a backup or for Ceph. If the wait is long, they now run again until the reboot.
+        for a backup or for Ceph. If the wait is long, they now run again until the
+        reboot.
       - rolling_upgrade - the shutdown of a router or of the controller left the guests
         of a node off. With ``pinned=auto``, the node now shuts its guests down and
         reboots as one step.
@@ -1545,4 +1546,115 @@ releases:
     - terminal.yml
     - test-set-up.yml
     - true-verdicts.yml
+    release_date: '2026-12-31'
+  1.6.0:
+    changes:
+      bugfixes:
+      - Checks order package versions as dpkg does. They took ``10.1-4`` for newer
+        than ``10.1.2-1``.
+      - Printed playbook commands keep the run's inventory and login options. The
+        one for ``homing=end`` also keeps its consents and hooks.
+      - The error of a failed task has its last lines that are not progress, such
+        as the reason why QEMU did not start.
+      - The manual no longer says that a failed migration loses nothing, because a
+        VM can crash at the switch.
+      - The units of ``rate`` are converted to the MB/s of Proxmox VE. ``1 Gbit/s``
+        is 125 instead of 119, ``1G`` is 1000, and ``100MiB`` is 104.9.
+      - drain_node, evacuate_node - a return checks the path of ``report`` before
+        it ends HA maintenance mode.
+      - migrate - no longer crashes if a proxy answers with an HTML page. Once the
+        API has answered, all modules repeat a read that gets such a page.
+      - move_disk, drain - ``--check`` names a guest that an interrupted run has left
+        off, and that the run would start.
+      - pve-lab - a pool of Ceph or of ZFS over iSCSI is no longer taken for a local
+        ZFS pool of the same name.
+      - recover_node - with ``accept_old_copy``, a second run could take over the
+        recovery while the first still copied a replica's newer data aside. Check
+        mode now lists that replica in ``old_disks``.
+      - replication_job - no longer calls the old replica of a moved disk the last
+        copy of that disk.
+      - rolling_upgrade - a run that resumes also checks the packages of a node on
+        which the earlier run had failed.
+      - rolling_upgrade - with a ``goal`` such as ``9.2.11/5ac30304``, an upgraded
+        node never counted as back.
+      - rolling_upgrade, drain_node - summaries count the migrations of HA maintenance
+        mode, and of HA's failback.
+      major_changes:
+      - An inventory is enough. Without any credential, all playbooks, roles and modules
+        log in as ``root@pam`` through a node. That needs no token, password or CA
+        file, also for ``api_access``.
+      minor_changes:
+      - Lists can be typed in brackets, such as ``stay=[101,102]``. For a bare tag,
+        the refusal suggests ``tags=NAME``.
+      - Plans and cluster snapshots have format 7. The record of an upgrade has format
+        7 while HA ignores one of its guests. The state of the lab has format 8. Older
+        files still open.
+      - The guides show the usual case. Limits and exceptions, and the steps to update
+        the collection, have their own pages.
+      - api_access - on Proxmox VE 8.4, grants the privileges that exist there, and
+        prints the command to run after the upgrade.
+      - cluster_info - returns ``arch`` of nodes, ``memory_shared`` in ``node_facts``,
+        and ``least_mem`` and ``gateways`` of guests.
+      - drain, migrate, rolling_upgrade - an ISO in a locked tray is ejected if the
+        guest agent shows no mount. Otherwise the plan says how to eject it.
+      - drain, rolling_upgrade - plans no longer warn of preferred HA nodes or of
+        memory that is only assigned, and give a shared reason once.
+      - drain_node, evacuate_node - ``pinned=auto`` turns on HA maintenance mode if
+        a guest needs it, unless ``maintenance`` is false.
+      - failover_info - returns ``recover_commands``.
+      - migrate - the new return value ``mirrored``, the progress and the reports
+        say when local disks keep a VM paused for longer than ``downtime_ms``.
+      - migrate, drain, drain_storage, apply, rolling_upgrade, remote_migrate, import_wave
+        - no further move or import starts once three guests have failed with the
+        same error.
+      - migrate, move_disk, drain_storage, apply - check mode prints the data, the
+        time and the downtime. A run prints for how long each guest was down.
+      - preflight - ``uplink-lost`` warns of a guest whose gateway is an address of
+        the node that it leaves.
+      - pve-lab - Linux VMs are small after a boot. Guests take ``memory_shared``
+        and ``memory_standby``, and a node's ``cpu`` takes ``arch``.
+      - pve-lab - Linux VMs lock a loaded CD-ROM tray unless they have ``udev`` set
+        to false, and the guest agent lists mounts.
+      - pve-lab - a node that boots waits 3 s after each VM without ``up``, and from
+        Proxmox VE 9.1.2 on starts the guests of one order side by side.
+      - pve-lab - commands on simulated nodes start faster. ``make demo`` upgrades
+        the new cluster ``demo`` of three nodes.
+      - pve-lab - the inventory of ``pve-lab serve`` has the address and API port
+        of each node.
+      - rolling_upgrade - HA ignores a guest that stays while its node is upgraded.
+        Such a guest needs neither the token feature ``ha`` nor a consent for ``ha-rebalance-on-start``.
+      - rolling_upgrade - a guest stays on its node if its restart migrations would
+        take longer than a plain reboot.
+      - rolling_upgrade - the refusal for two nodes without a QDevice and without
+        HA explains ``accept_checks=quorum``.
+      release_summary: "This release fixes these faults of 1.5.0, which could harm
+        guests:\n\n- With ``pinned=auto``, a fault of the cluster, such as a storage
+        that is not mounted, shut down all guests of a node.\n- Guests of different
+        nodes, such as two name servers, were restarted together.\n- An upgrade migrated
+        a VM live, and then shut it down on the other node, where it might not start.\n-
+        An HA-managed guest that stayed on its node was off during the installation,
+        and stayed frozen if the node died.\n- Guests that were shut down did not
+        start before HA had brought the other guests back.\n- A forgotten ISO made
+        a Linux VM shut down, although it could have migrated live.\n- A node got
+        more guests than its memory holds, because rebooted VMs, KSM and Windows hid
+        what they need.\n- A guest was sent to a node with another CPU architecture.\n-
+        A guest that was off for a long copy shared the link with other copies, and
+        so stayed off for longer.\n- ``move_disk`` with ``allow_stop`` and ``wait:
+        false`` left the guest off, moved nothing, and succeeded. The task\n  now
+        waits for the move, and starts the guest.\n- ``drain_storage`` kept shutting
+        guests down while each move failed, and left guests off after an error.\n-
+        Resuming, returning or giving up work started a guest that had run again,
+        and that its owner had then shut down.\n  ``apply`` started a guest that its
+        owner had shut down since the plan.\n- A migration was started again after
+        somebody had stopped its task.\n\nThese runs are now refused:\n\n- ``pinned=auto``
+        during a fault of the cluster. Fix the fault, or use ``stay`` or ``pinned=stop``.\n-
+        A migration or recovery with the new finding ``cpu-arch``. For a guest that
+        you emulate, set ``accept=cpu-arch``.\n- A migration that copies a local volume
+        offline to iSCSI or ZFS over iSCSI, which would fail (``format-mismatch``).
+        A live\n  migration also copies some volumes offline, such as a TPM state.\n-
+        ``-e shutdown_timeout``, which had no effect. Use ``stop_timeout``.\n- A ``goal``,
+        or a ``version`` of ``cluster_ready``, that is no version, such as ``v9.2``
+        or ``9,3``.\n"
+    fragments:
+    - 1.6.0.yml
     release_date: '2026-12-31'

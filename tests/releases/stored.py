@@ -14,11 +14,17 @@ from pve_lab.state_dir import load_state
 from tests.helpers.client import Lab
 
 HERE = Path(__file__).parent
+
+
+def releases_with(scene: str) -> list[str]:
+    return sorted(path.parent.name for path in HERE.glob(f"*/{scene}.json"))
+
+
 RELEASES = sorted(path.parent.name for path in HERE.glob("*/surface.txt"))
-WITH_RECORD = [name for name in RELEASES if (HERE / name / "recovery-finished.json").exists()]
+WITH_RECORD = releases_with("recovery-finished")
 """Those that keep a record in the cluster. They also recover nodes, and move guests between clusters."""
-RECORD_FORMATS = {"308d03b2": 1, "1.0.0": 2, "1.1.0": 3, "1.2.0": 4, "1.3.0": 4, "1.4.0": 4, "1.5.0": 4}
-WITH_CLUSTER_FILE = [name for name in RELEASES if (HERE / name / "exported.json").exists()]
+RECORD_FORMATS = dict.fromkeys(WITH_RECORD, 4) | {"308d03b2": 1, "1.0.0": 2, "1.1.0": 3}
+WITH_CLUSTER_FILE = releases_with("exported")
 """Those that export and apply cluster files, and note their offsite jobs."""
 FOLDER = "@FOLDER@"
 _CA = "lab/etc/pve/pve-root-ca.pem"

@@ -33,7 +33,7 @@ from tests.integration.upgrade.steps import (
     refuse,
     start,
 )
-from tests.releases.stored import RELEASES, WITH_RECORD, unpack
+from tests.releases.stored import RELEASES, WITH_RECORD, releases_with, unpack
 
 __all__ = ["start"]
 
@@ -415,6 +415,19 @@ def test_a_record_of_an_earlier_release_is_enough_at_each_stage(release, scene, 
     )
     assert places(lab) == {100: "pve1", 101: "pve1", 102: "pve1", 120: "pve1", 110: "pve2", 200: "pve2"}
     assert {name: lab.cluster.nodes[name].boot_time for name in boots} == boots, "no node was restarted twice"
+
+
+@pytest.mark.parametrize("state", ["upgraded", "abandoned"])
+@pytest.mark.parametrize("release", releases_with("upgrade-ha-ignored"))
+def test_a_guest_that_an_earlier_release_took_from_ha_is_given_back(release, state, tmp_path):
+    lab = unpack(release, "upgrade-ha-ignored", tmp_path)
+    lab.advance(60)
+    assert lab.get("/cluster/ha/resources/vm:100")["state"] == "ignored"
+    with scratch(), connected(lab):
+        Job(lab, take_over=True, state=state).succeed()
+    assert lab.get("/cluster/ha/resources/vm:100")["state"] == "started"
+    assert 100 in operator_state(lab)["running"]
+    assert (operator_state(lab)["onboot"], records(lab)) == ([], {})
 
 
 def test_the_pool_of_an_earlier_release_is_given_up(start):

@@ -23,7 +23,7 @@ from pve_lab.snapshot import document, read_snapshot
 from pve_lab.state_dir import FORMAT, load_state, save
 from tests.helpers.as_user import call
 from tests.helpers.client import Lab
-from tests.releases.stored import RELEASES, unpack
+from tests.releases.stored import RELEASES, releases_with, unpack
 
 HOME = {100: "pve1", 101: "pve1", 102: "pve1", 120: "pve1", 110: "pve2", 200: "pve2"}
 DRAIN = {"node": "pve1", "policy": {"pinned": "stop", "parallel": 1}}
@@ -137,14 +137,14 @@ def test_the_state_of_the_lab_is_saved_again_in_the_current_format(stored, tmp_p
     assert running(Lab(load_state(tmp_path / "lab"))) == HOME | {110: "pve3"}
 
 
-@pytest.mark.parametrize("release", ["1.1.0", "1.2.0", "1.3.0", "1.4.0", "1.5.0"])
+@pytest.mark.parametrize("release", releases_with("upgrade-versions"))
 def test_a_file_of_versions_opens_whole(release, tmp_path):
     unpack(release, "upgrade-versions", tmp_path)
     path = tmp_path / "versions.yml"
     assert read_versions_file(str(path)) == yaml.safe_load(path.read_bytes())["versions"]
 
 
-@pytest.mark.parametrize("release", ["1.1.0", "1.2.0", "1.3.0", "1.4.0", "1.5.0"])
+@pytest.mark.parametrize("release", releases_with("disk-stopping"))
 def test_the_note_of_a_disk_move_names_the_guest_that_it_left_off(release, tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
     lab = unpack(release, "disk-stopping", tmp_path)
@@ -152,7 +152,7 @@ def test_the_note_of_a_disk_move_names_the_guest_that_it_left_off(release, tmp_p
     assert [row["guest"] for row in done(lab, "status_info", {})["left_behind"]] == [200]
 
 
-@pytest.mark.parametrize("release", ["1.4.0", "1.5.0"])
+@pytest.mark.parametrize("release", releases_with("auto-finished"))
 def test_the_steps_of_pinned_auto_are_undone(release, tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
     lab = unpack(release, "auto-finished", tmp_path)
