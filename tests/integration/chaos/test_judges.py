@@ -64,7 +64,9 @@ def test_a_crash_is_no_answer_to_bad_input(crashing: Lab) -> None:
     assert answer.kind == "internal" and answer.wrong
 
 
-def test_a_request_that_is_not_published_is_found() -> None:
+def test_a_request_that_is_not_published_is_found(tmp_path, monkeypatch) -> None:
+    (tmp_path / "paths").write_text("/version GET\n")
+    monkeypatch.setattr("tests.helpers.schema.PATHS", tmp_path / "paths")
     requests = [{"method": "GET", "path": path, "params": {}} for path in ("/version", "/versions")]
     assert len(list(Schema().violations(requests))) == 1
 
