@@ -1550,6 +1550,8 @@ releases:
   1.6.0:
     changes:
       bugfixes:
+      - A healthy replica is no longer reported as lacking a disk when several replication
+        jobs finish while the nodes are read.
       - Checks order package versions as dpkg does. They took ``10.1-4`` for newer
         than ``10.1.2-1``.
       - Printed playbook commands keep the run's inventory and login options. The
