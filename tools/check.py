@@ -37,6 +37,8 @@ PACKAGE = "ansible_collections.pve.mobility"
 LANES = 3
 _MESSAGE_LENGTH = 2000
 REPORTS = AREA / "reports"
+WITHOUT_LONG = bool(os.environ.get("WITHOUT_LONG"))
+"""Leave out the tests that are marked ``long``, and the slowest sanity test."""
 HUNG = 4 * 3600
 """Seconds after which a step is taken for hung. A busy machine must not reach them."""
 
@@ -217,7 +219,7 @@ def _unit() -> Iterator[Step]:
 
 
 def _integration() -> Iterator[Step]:
-    marks = "not main_path and not long" if os.environ.get("WITHOUT_LONG") else "not main_path"
+    marks = "not main_path and not long" if WITHOUT_LONG else "not main_path"
     yield _spread("all other tests against the lab, and tiny benchmarks", marks)
 
 
@@ -241,32 +243,30 @@ def _acceptance() -> Iterator[Step]:
 
 
 def _real() -> Iterator[Step]:
-    step = _pytest("real programs: pytest tests/system/programs", "system/programs")
-    chosen = ("-m", "not long") if os.environ.get("WITHOUT_LONG") else ()
-    yield replace(step, command=(*step.command, *chosen), beside=900)
+    yield replace(_pytest("real programs: pytest tests/system/programs", "system/programs"), beside=900)
 
 
-def _pytest(title: str, folder: str) -> Step:
-    return Step(
-        title,
-        (sys.executable, "-m", "pytest", "-q", f"tests/{folder}", f"--junitxml={REPORTS}/{Path(folder).name}.xml"),
-        folder=CHECKOUT,
-    )
+def _pytest(title: str, folder: str, *options: str) -> Step:
+    chosen = ("-m", "not long") if WITHOUT_LONG else ()
+    report = f"--junitxml={REPORTS}/{Path(folder).name}.xml"
+    command = (sys.executable, "-m", "pytest", "-q", f"tests/{folder}", report, *chosen, *options)
+    return Step(title, command, folder=CHECKOUT)
 
 
 def _zfs() -> Iterator[Step]:
-    step = _pytest("real OpenZFS: pytest tests/system/zfs", "system/zfs")
-    chosen = ("-m", "not long") if "CI" in os.environ else ()
-    yield replace(step, command=(*step.command, "--durations", "10", *chosen), nothing=zfs_why_not(), beside=900)
+    step = _pytest("real OpenZFS: pytest tests/system/zfs", "system/zfs", "--durations", "10")
+    yield replace(step, nothing=zfs_why_not(), beside=900)
 
 
 def _sanity() -> Iterator[Step]:
     version = f"{sys.version_info.major}.{sys.version_info.minor}"
     # They are not in the archive, and ruff checks them.
     others = ("--exclude", "lab/", "--exclude", "tests/", "--exclude", "tools/")
+    # For each file, it compiles all that the file imports again. validate-modules also imports each module.
+    skipped = ("--skip-test", "import") if WITHOUT_LONG else ()
     yield Step(
         "ansible-test sanity",
-        ("ansible-test", "sanity", "--venv", "--python", version, "--color", "no", *others),
+        ("ansible-test", "sanity", "--venv", "--python", version, "--color", "no", *others, *skipped),
         # By itself it would list the files of the repository around the tree, which ignores the tree.
         environment=_in_tree() | {"ANSIBLE_TEST_CONTENT_ROOT": str(TREE)},
         beside=240,
@@ -285,10 +285,8 @@ def _molecule() -> Iterator[Step]:
 
 
 def _package() -> Iterator[Step]:
-    archive = _pytest("the archive: pytest tests/system/package", "system/package")
-    chosen = ("-m", "not long") if os.environ.get("WITHOUT_LONG") else ()
     spread = ("--numprocesses", "2", "--dist", "loadfile")
-    yield replace(archive, command=(*archive.command, *spread, *chosen), beside=240)
+    yield replace(_pytest("the archive: pytest tests/system/package", "system/package", *spread), beside=240)
     rulebooks = _pytest("ansible-rulebook: pytest tests/system/rulebooks", "system/rulebooks")
     yield replace(rulebooks, nothing=rulebooks_why_not(), beside=45)
     yield Step(

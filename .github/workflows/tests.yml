@@ -23,7 +23,7 @@ jobs:
   tests:
     name: make ${{ matrix.target }}
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 300
     container:
       image: python:3.13-bookworm
       options: --privileged

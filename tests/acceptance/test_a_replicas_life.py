@@ -116,6 +116,7 @@ def test_the_target_loses_a_snapshot(cluster, stage, user, judge):
     assert checksums_after_failover(stage, PRUNED, target) == written
 
 
+@pytest.mark.long
 @pytest.mark.covers("replicate", "audit")
 def test_the_original_loses_its_snapshots_and_the_old_copy_is_discarded(cluster, stage, user, judge):
     source, target = cluster.nodes[:2]
@@ -135,6 +136,7 @@ def test_the_original_loses_its_snapshots_and_the_old_copy_is_discarded(cluster,
     assert checksums_after_failover(stage, REBUILT, target) == written
 
 
+@pytest.mark.long
 @pytest.mark.covers("replicate", "replication_audit", "failover_check")
 def test_the_target_is_wiped(cluster, stage, user, judge):
     target = cluster.nodes[1]
@@ -150,6 +152,7 @@ def test_the_target_is_wiped(cluster, stage, user, judge):
     assert checksums_after_failover(stage, WIPED, target) == written
 
 
+@pytest.mark.long
 @pytest.mark.covers("recover_node", "status")
 def test_a_power_cut_follows_a_live_move_and_ha_picks_a_node_without_disks(cluster, stage, doomed, user, judge):
     """One power cut serves both events, because the HA manager takes minutes to fence a node."""

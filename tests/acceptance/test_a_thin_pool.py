@@ -96,6 +96,7 @@ def test_an_offline_move_stays_thin_and_fits_into_a_pool_that_is_smaller_than_th
     assert pools.volumes(source, "test-small") == []
 
 
+@pytest.mark.long
 @pytest.mark.covers("evacuate_node")
 def test_a_drain_and_its_return_fill_only_the_disks_that_move_live(cluster, stage, pools, user, judge):
     node = cluster.nodes[0]

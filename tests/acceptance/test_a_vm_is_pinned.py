@@ -69,7 +69,7 @@ def grant_what_the_refusal_names(user, command):
 
 
 @pytest.mark.covers("evacuate_node")
-@pytest.mark.parametrize("ha", [False, True], ids=["plain", "ha"])
+@pytest.mark.parametrize("ha", [pytest.param(False, marks=pytest.mark.long), True], ids=["plain", "ha"])
 def test_pinned_auto_moves_live_restarts_or_stays(cluster, stage, user, judge, ha):
     """HA maps no storages, so there the VM with another storage ID stays."""
     if ha and not stage.survives_a_node:
@@ -99,6 +99,7 @@ def test_pinned_auto_moves_live_restarts_or_stays(cluster, stage, user, judge, h
     assert {vmid for _task, vmid in shutdowns(cluster) - earlier} == {RESTARTED, staying}
 
 
+@pytest.mark.long
 @pytest.mark.covers("rolling_upgrade")
 def test_a_restart_of_the_node_stops_only_the_vms_that_cannot_move_live(cluster, stage, user, judge):
     if not stage.survives_a_node:

@@ -42,6 +42,7 @@ def compare_random_rules(cluster, seed):
         cluster.change("DELETE", f"{RULES}/{rule.id}")
 
 
+@pytest.mark.long
 @pytest.mark.covers("apply")
 def test_ha_rules_are_judged_as_proxmox_does_before_the_first_write(cluster, stage, user):
     if not stage.survives_a_node:

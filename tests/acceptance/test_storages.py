@@ -58,6 +58,7 @@ def test_move_disk_changes_the_storage_id(stage, user, judge, kind):
     assert judge.guests() == moved_to(NEW, before)
 
 
+@pytest.mark.long
 @pytest.mark.covers("apply")
 def test_apply_renames_a_storage_with_all_kinds_of_guests(zfs, cluster, stage, user, judge):
     stage.add_storage(OLD, "old")

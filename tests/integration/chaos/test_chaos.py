@@ -198,6 +198,7 @@ def test_wrong_values_are_refused_with_a_sentence_and_change_nothing() -> None:
     assert sum(bool(answer.kind) for answer in answers) > 300
 
 
+@pytest.mark.long
 def test_wrong_variables_are_refused_with_a_sentence_and_change_nothing() -> None:
     answers = list(tried_variables(0, 21))
     assert [answer for answer in answers if answer.wrong] == []

@@ -7,6 +7,8 @@ from __future__ import annotations
 import json
 import subprocess
 
+import pytest
+
 from pve_lab.__main__ import main
 from tests.helpers.adhoc import call
 from tests.helpers.harness import HUNG, controller, play, running_lab
@@ -19,6 +21,7 @@ CLUSTER = {
 FIX = "pve_placement: [{name: licence, guests: [db], nodes: [pve2], strict: true}]\n"
 
 
+@pytest.mark.long
 def test_the_fix_is_tested_on_the_copy_and_not_on_the_cluster(tmp_path) -> None:
     snapshot, file = tmp_path / "cluster.json", tmp_path / "cluster.yml"
     with running_lab(CLUSTER) as real:

@@ -237,7 +237,7 @@ def killed_after_write(lab, number):
 
 
 @pytest.mark.parametrize("killed", ["drain", "return"])
-@pytest.mark.parametrize("same_controller", [False, True])
+@pytest.mark.parametrize("same_controller", [False, pytest.param(True, marks=pytest.mark.long)])
 def test_killed_after_any_write_the_next_run_finishes(killed, same_controller, tmp_path):
     for number in itertools.count(1):
         lab = start({101: WITH_DISC, 104: EACH_WAY[104]})

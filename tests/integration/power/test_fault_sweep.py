@@ -24,8 +24,15 @@ from tests.integration.power.power_sweep import (
 )
 
 
-@pytest.mark.parametrize("ha", [False, True], ids=["plain", "ha"])
-@pytest.mark.parametrize("kind", ["vm", "ct"])
+@pytest.mark.parametrize(
+    ("kind", "ha"),
+    [
+        pytest.param("vm", True, id="vm-ha"),
+        pytest.param("ct", False, id="ct-plain"),
+        pytest.param("vm", False, id="vm-plain", marks=pytest.mark.long),
+        pytest.param("ct", True, id="ct-ha", marks=pytest.mark.long),
+    ],
+)
 @pytest.mark.parametrize("way", WAYS)
 @pytest.mark.parametrize("with_record", [False, pytest.param(True, marks=pytest.mark.long)], ids=["guests", "record"])
 def test_no_fault_leaves_a_guest_off_in_silence(with_record, way, kind, ha):

@@ -28,6 +28,7 @@ def shell(lab, folder, line):
     return done.stdout
 
 
+@pytest.mark.long
 def test_the_command_for_homing_can_be_pasted(tmp_path):
     cluster = {"nodes": NODES[:2], "node_defaults": OUTDATED, "guests": {100: VM, 101: VM | {"node": "pve2"}}}
     with running_lab(cluster) as lab:

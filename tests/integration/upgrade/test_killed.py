@@ -86,6 +86,7 @@ def test_while_vms_move_for_a_new_qemu(start):
         assert "older QEMU than" not in (done.report or {}).get("answer", "")
 
 
+@pytest.mark.long
 def test_while_a_vm_returns_to_the_only_node_with_the_new_qemu(start):
     updates = {"pve-qemu-kvm": "11.0.9-1"}
     for lab in interrupted(lambda kill: cluster(start, None, ONE, kill, updates=updates), "complete"):
@@ -126,7 +127,9 @@ def test_a_guest_that_has_stopped_serving_is_not_excused_by_a_new_job(start):
     assert refused > 3
 
 
-@pytest.mark.parametrize("earlier", [{"max_nodes": 1}, {}], ids=["after a canary", "after the upgrade"])
+@pytest.mark.parametrize(
+    "earlier", [pytest.param({"max_nodes": 1}, marks=pytest.mark.long), {}], ids=["after a canary", "after the upgrade"]
+)
 def test_while_guests_move_home(start, earlier):
     def make_lab(kill):
         lab = cluster(start, None, ONE, kill)

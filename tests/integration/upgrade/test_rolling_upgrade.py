@@ -167,6 +167,7 @@ def test_a_vm_that_is_only_called_running_is_named_before_anything_is_touched(tm
         assert not lab.writes(), "nothing was changed"
 
 
+@pytest.mark.long
 def test_a_kernel_that_will_not_boot_needs_no_restart_and_a_busy_apt_is_waited_for(tmp_path: Path) -> None:
     nodes = {"pve1": {"pinned_kernel": "6.17.4-1-pve"}, "pve2": {"kernel": "7.9.1-1-pve"}, "pve3": {"release": "9.2"}}
     busy = {

@@ -4,6 +4,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from tests.helpers.drill_kill import drill
 from tests.helpers.recovery_case import alive
 
@@ -16,6 +18,7 @@ GUEST = {
 }
 
 
+@pytest.mark.long
 def test_the_replica_is_current_after_a_drill_that_has_stopped_replication(real_pools):
     lab = alive({100: GUEST | {"agent": 1}}, storages=STORAGES)
     zfs, disk, sums = real_pools(lab), "tank/vm-100-disk-0", {}

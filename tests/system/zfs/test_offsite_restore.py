@@ -6,6 +6,8 @@ from __future__ import annotations
 
 import runpy
 
+import pytest
+
 from tests.helpers.client import Lab
 from tests.helpers.offsite_site import Site
 from tests.system.zfs.pools import SETTLE, Vdev
@@ -37,6 +39,7 @@ class SmallSite(Site):
         self.steps("pve1", 100, 200, 201)
 
 
+@pytest.mark.long
 def test_full_containers_and_thick_volumes_come_back_on_a_raidz(real_pools):
     site = SmallSite()
     zfs = real_pools(site.lab, pve3=Vdev("raidz2", 6, "64M"))

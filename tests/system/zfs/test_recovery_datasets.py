@@ -90,6 +90,7 @@ def facts(lab, node):
     return {node: {"available": True} | read_zfs(run, Path("/none"), [], "all")}
 
 
+@pytest.mark.long
 def test_no_receiver_sets_a_recovered_guest_back(real_pools):
     lab = cluster({100: guest(ha=True), 200: container()}, ha={"settled": True})
     zfs = real_pools(lab)
@@ -128,6 +129,7 @@ def test_the_remedy_of_failover_info_ends_a_receiver_without_a_rollback(real_poo
 # ---------------------------------------------------------------- what has to be kept
 
 
+@pytest.mark.long
 def test_a_thick_volume_needs_only_its_data_and_access_times_need_nothing(real_pools):
     lab = cluster({100: guest(DISK | {"size": "16M"}, DISK), 200: container()}, thick=True)
     zfs = real_pools(lab)

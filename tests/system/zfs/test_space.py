@@ -7,6 +7,8 @@ from __future__ import annotations
 import json
 import re
 
+import pytest
+
 from tests.helpers.as_user import call
 from tests.helpers.inprocess import LabSession
 from tests.helpers.recovery_case import alive
@@ -31,6 +33,7 @@ def report_layouts(zfs, monkeypatch):
     monkeypatch.setattr(LabSession, "_ask", answer)
 
 
+@pytest.mark.long
 def test_a_replica_with_small_blocks_is_only_created_where_it_fits(real_pools, monkeypatch):
     tank = {"type": "zfspool", "pool": "tank", "content": "images", "sparse": 1, "blocksize": "8k"}
     guest = {"node": "pve1", "running": False, "disk": {"storage": "tank", "size": "8M", "used": "8M"}}
