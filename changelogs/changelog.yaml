@@ -1550,8 +1550,6 @@ releases:
   1.6.0:
     changes:
       bugfixes:
-      - A healthy replica is no longer reported as lacking a disk when several replication
-        jobs finish while the nodes are read.
       - Checks order package versions as dpkg does. They took ``10.1-4`` for newer
         than ``10.1.2-1``.
       - Printed playbook commands keep the run's inventory and login options. The
@@ -1648,7 +1646,9 @@ releases:
         Resuming, returning or giving up work started a guest that had run again,
         and that its owner had then shut down.\n  ``apply`` started a guest that its
         owner had shut down since the plan.\n- A migration was started again after
-        somebody had stopped its task.\n\nThese runs are now refused:\n\n- ``pinned=auto``
+        somebody had stopped its task.\n- A healthy replica seemed broken if jobs
+        finished while its nodes were read. A repair then set it aside, or\n  deleted
+        it with ``discard``.\n\nThese runs are now refused:\n\n- ``pinned=auto``
         during a fault of the cluster. Fix the fault, or use ``stay`` or ``pinned=stop``.\n-
         A migration or recovery with the new finding ``cpu-arch``. For a guest that
         you emulate, set ``accept=cpu-arch``.\n- A migration that copies a local volume

@@ -33,7 +33,8 @@ def restore_redundancy(run: Recovery) -> list[ReplicationJob]:
     waiting = holds.release(run, names)
     guests = [guest for guest in state.guests if guest.node in names and guest.vmid in chosen]
     guests = [guest for guest in guests if any(job.target == run.node for job in holds.jobs_of(run, guest))]
-    judged = with_evidence(run, {guest.vmid for guest in guests}, names if guests else ())
+    their_jobs = [job for guest in guests for job in holds.jobs_of(run, guest)]
+    judged = with_evidence(run, their_jobs, names if guests else ())
     datasets = judged.replica_evidence.datasets
     # By this comment, the next run knows that the job exists.
     mark = f"replaces the copy on {run.node}"

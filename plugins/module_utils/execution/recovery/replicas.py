@@ -14,28 +14,33 @@ from ...api.replication_log import read_failure
 from ...common.ignoring import ignoring
 from ...common.quantity import format_short_list
 from ...model.replication.jobs import ReplicationJob
-from ...model.replication.replica_evidence import ReplicaEvidence
 from ...model.state import ClusterState
 from ...model.verdicts.replica import Replica, judge_replica
+from ...model.zfs.datasets import NodeDatasets
 from ..replication.runs import POLL, AwaitedRun, RunOutcome
+from ..snapshot.replica_datasets import read_dataset_evidence
 from .context import Recovery
 
 
-def with_evidence(run: Recovery, guests: Collection[int], nodes: Collection[str]) -> ClusterState:
-    """Return the cluster with the configurations of these guests, and the datasets of those nodes that answer."""
-    datasets = {}
+def with_evidence(run: Recovery, jobs: Collection[ReplicationJob], nodes: Collection[str]) -> ClusterState:
+    """Return the cluster with the configurations of the jobs' guests, and the datasets of those nodes that answer."""
+    items = run.read_configs(filter(None, map(run.stored_guest, sorted({job.guest for job in jobs}))))
+    state = replace(run.state, guest_configs=tuple(item.config for item in items))
+    return replace(state, replica_evidence=read_dataset_evidence(state, jobs, nodes, partial(_list_datasets, run)))
+
+
+def _list_datasets(run: Recovery, nodes: Collection[str]) -> dict[str, NodeDatasets]:
+    datasets: dict[str, NodeDatasets] = {}
     for node in sorted(set(nodes) - run.state.offline):
         with ignoring(Lost):
             datasets[node] = run.shell.datasets(run.state, node)
-    items = run.read_configs(filter(None, map(run.stored_guest, sorted(guests))))
-    configs = tuple(item.config for item in items)
-    return replace(run.state, guest_configs=configs, replica_evidence=ReplicaEvidence(datasets=datasets))
+    return datasets
 
 
 def _judge_replicas(run: Recovery, jobs: Collection[ReplicationJob]) -> list[Replica]:
     """Read the datasets at both ends of the jobs, and return the verdict on each replica."""
     nodes = {name for job in jobs for name in (job.source, job.target)}
-    state = with_evidence(run, {job.guest for job in jobs}, nodes)
+    state = with_evidence(run, jobs, nodes)
     return [judge_replica(state, job) for job in jobs]
 
 
@@ -88,9 +93,7 @@ def await_copies(run: Recovery, jobs: Iterable[ReplicationJob]) -> set[int]:
     if waiting and not run.wait(done, run.request.timeout, POLL, describe_wait):
         for job in list(waiting.values()):
             give_up(job, "has not finished in time, and continues")
-    # A run that ends between the looks at its two nodes leaves them without a common snapshot.
-    doubtful = [replica.job for replica in _judge_replicas(run, finished) if not _is_good(replica)]
-    for replica in _judge_replicas(run, doubtful):
+    for replica in _judge_replicas(run, finished):
         if not _is_good(replica):
             problems = "; ".join(filter(None, (*replica.disk_problems, replica.key_problem)))
             give_up(replica.job, f"has run, but its copy cannot be used: {problems or 'it is not complete'}")

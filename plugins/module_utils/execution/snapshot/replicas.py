@@ -23,11 +23,12 @@ from ...model.replication.replica_evidence import LoggedVolumes, ReplicaEvidence
 from ...model.state import ClusterState
 from ...model.storage.disk import volume_name
 from ...model.storage.storage_types import ZFS
-from ...model.verdicts.replica import dataset_of, judge_replica, replicated_disks
+from ...model.verdicts.replica import replicated_disks
 from ...model.zfs.datasets import NodeDatasets, list_datasets_command, parse_datasets
 from ..node.host import Host, ask_nodes
 from ..rights import Rights, read_rights, recent_rights
 from .reader import Reader
+from .replica_datasets import read_dataset_evidence
 
 _NO_SUCH_DATASET = re.compile(r"does not exist|no such pool")
 
@@ -42,15 +43,15 @@ def with_replica_evidence(
     :param shells: the nodes to ask by SSH; None for those of the jobs that the inventory has.
     """
     nodes = {name for job in jobs for name in (job.source, job.target)} if shells is None else shells
-    datasets = _read_comparable_datasets(session, state, jobs, nodes)
-    others = [job for job in jobs if job.target not in datasets]
+    evidence = read_dataset_evidence(state, jobs, nodes, partial(_read_all_datasets, session, state))
+    others = [job for job in jobs if job.target not in evidence.datasets]
     with Reader(session) as reader:
         volumes = read_target_volumes(reader, state, others, recent_rights(session)) if others else {}
         logs = read_logs(reader, [job for job in others if state.config(job.guest) is not None])
         causes = read_causes(reader, jobs)
         targets = {job.target for job in others if job.last_sync}
         booted_at = _read_boot_times(session, targets - {node for node, _storage in volumes})
-    evidence = ReplicaEvidence(datasets=datasets, volumes=volumes, logs=logs, causes=causes, booted_at=booted_at)
+    evidence = replace(evidence, volumes=volumes, logs=logs, causes=causes, booted_at=booted_at)
     return replace(state, replica_evidence=evidence)
 
 
@@ -79,29 +80,6 @@ def read_datasets(host: Host, state: ClusterState) -> NodeDatasets:
         if output.rc and not _NO_SUCH_DATASET.search(output.text):
             raise MobilityError(f"The datasets of {host.name} cannot be read: {output.reason}.")
     return parse_datasets("\n".join(output.text for output in outputs))
-
-
-def _read_comparable_datasets(
-    session: Session, state: ClusterState, jobs: Sequence[ReplicationJob], nodes: Collection[str]
-) -> dict[str, NodeDatasets]:
-    """Return the datasets of these nodes, with a second look at each replica that seems to lack a disk.
-
-    A run that ends between the looks at its two nodes leaves them without a common snapshot. So the second look only
-    counts for the guests in doubt: the jobs of other guests go on running.
-    """
-    datasets = _read_all_datasets(session, state, nodes)
-    seen_once = {job for job in jobs if job.target in datasets}
-    while True:
-        state = replace(state, replica_evidence=ReplicaEvidence(datasets=datasets))
-        doubtful = {job for job in seen_once if judge_replica(state, job).missing}
-        if not doubtful:
-            return datasets
-        seen_once -= doubtful
-        names = {dataset_of(state, disk.volid) for job in doubtful for disk in replicated_disks(state, job.guest)}
-        again = {node for job in doubtful for node in (job.source, job.target)} & datasets.keys()
-        for node, fresh in _read_all_datasets(session, state, again).items():
-            unchanged = {name: dataset for name, dataset in datasets[node].items() if name not in names}
-            datasets[node] = unchanged | {name: dataset for name, dataset in fresh.items() if name in names}
 
 
 def _read_all_datasets(session: Session, state: ClusterState, names: Collection[str]) -> dict[str, NodeDatasets]:

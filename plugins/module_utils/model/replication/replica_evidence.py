@@ -46,6 +46,7 @@ class ReplicaEvidence:
     """Everything that was read about the copies of guests. What is not in it is unknown.
 
     :ivar datasets: the datasets of all ZFS storages, by node; only of the nodes whose shell has answered.
+    :ivar unsettled: the guests whose datasets may have changed between the listings of their nodes.
     :ivar volumes: the names of the volumes that the API lists, by node and storage ID.
     :ivar logs: the volumes that the log of each job names, by job ID.
     :ivar causes: why jobs fail, by job ID.
@@ -53,6 +54,7 @@ class ReplicaEvidence:
     """
 
     datasets: Mapping[str, NodeDatasets] = field(default_factory=dict)
+    unsettled: frozenset[int] = frozenset()
     volumes: Mapping[tuple[str, str], frozenset[str]] = field(default_factory=dict)
     logs: Mapping[str, LoggedVolumes] = field(default_factory=dict)
     causes: Mapping[str, str] = field(default_factory=dict)

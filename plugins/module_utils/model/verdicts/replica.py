@@ -57,7 +57,7 @@ class Replica:
     :ivar locked_by: encryption roots whose keys the target has not loaded.
     :ivar failure: why the last run failed, or why the next one will if the datasets show that; otherwise None.
     :ivar restarted: whether the target has booted since the last copy, and so may have been reinstalled.
-    :ivar unverified: IDs of volumes that the API lists on the target, although the job has never sent them.
+    :ivar unverified: IDs of volumes that the target has, although the job has never sent them.
     :ivar disks_known: whether the configuration of the guest was read. Otherwise no single disk is known to be missing.
     """
 
@@ -255,13 +255,28 @@ def _judge_datasets(state: ClusterState, job: ReplicationJob, disks: Sequence[Di
     blocking = [
         volid for volid, name in names.items() if name in on_target and _is_blocking(state, job, on_target[name])
     ]
-    return Replica(
+    replica = Replica(
         job=job,
         evidence=Evidence.DATASETS,
         synced_at=min(times, default=0 if disks else job.last_sync),
         missing=tuple(missing),
         blocking=tuple(blocking),
         locked_by=tuple(locked_roots(filter(None, names.values()), on_target)),
+    )
+    return _without_comparison(state, replica) if job.guest in state.replica_evidence.unsettled else replica
+
+
+def _without_comparison(state: ClusterState, replica: Replica) -> Replica:
+    """Return the verdict with each lack of a common snapshot turned into an unknown."""
+    on_target = volumes_on_target(state, replica.job)
+    unsure = tuple(disk for disk in replica.missing if disk.volid in on_target)
+    return replace(
+        replica,
+        synced_at=None if unsure else replica.synced_at,
+        missing=tuple(disk for disk in replica.missing if disk not in unsure),
+        unsure=unsure,
+        blocking=(),
+        unverified=() if replica.job.last_sync else replica.blocking,
     )
 
 
