@@ -97,28 +97,17 @@ def test_it_boots_without_the_controller_and_the_next_run_gives_it_back(state):
     assert settings(lab) == before and not records(lab)
 
 
-@pytest.mark.parametrize(
-    ("stayer", "policy", "is_recovered"),
-    [
-        (OTHER_VENDOR, "failover", True),
-        (OTHER_VENDOR, "conditional", False),
-        (WITH_DONGLE, "failover", False),
-        ({"disk": "local-lvm:1G"}, "failover", False),
-    ],
-)
-def test_ha_recovers_it_from_a_dead_node_as_after_a_plain_reboot(stayer, policy, is_recovered):
-    lab = cluster(stayer, datacenter={"ha": {"shutdown_policy": policy}})
-    lab.request = partial(lab.request, auth=token_for(lab, "everyday"))
-    job = upgrade(
-        lab, stay=["100"], back_timeout=600, restart=lambda _: lab.cluster.power_off(lab.cluster.nodes["pve1"])
-    )
-    del lab.request
-    assert job.error
-    assert works(lab, 100) is is_recovered
-    assert ha_state(lab) == ("started" if is_recovered else "ignored")
-    assert ("HA ignores 100" in job.error) is not is_recovered
-    assert bool(upgrade(lab, state="abandoned").error) is not is_recovered
-    assert ("onboot" in settings(lab)[2]) is not is_recovered
+@pytest.mark.parametrize("policy", ["failover", "conditional"])
+def test_it_does_not_run_twice_if_its_node_loses_the_cluster(policy):
+    lab = cluster(OTHER_VENDOR, datacenter={"ha": {"shutdown_policy": policy}})
+
+    def before_step(step, _node):
+        if step == "finish_installation":
+            lab.cluster.leave(lab.cluster.nodes["pve1"])
+
+    upgrade(lab, stay=["100"], back_timeout=600, before_step=before_step)
+    lab.advance(600)
+    assert sum(100 in node.running for node in lab.cluster.nodes.values()) == 1
 
 
 def test_a_shutdown_by_its_owner_lasts():

@@ -17,7 +17,6 @@ from ...api import read
 from ...api.errors import ApiError, TimedOut
 from ...common.ignoring import ignoring
 from ...common.quantity import format_short_list
-from ...model.cluster.options import parse_cluster_options
 from ...model.cluster.resources import Guest
 from ...model.ha.maintenance import parse_maintenance
 from ...model.ha.timing import HA_OVERDUE_S
@@ -34,8 +33,6 @@ from .run import UpgradeRun
 from .settings import set_guest_options, set_ha_state
 
 _PARTS = frozenset({"nodes", "guests", "guest_configs", "storages", "replication"})
-_RECOVERING_POLICIES = ("failover", "migrate")
-"""The values of ``shutdown_policy`` with which guests do not wait for a node that reboots."""
 
 
 def take(run: UpgradeRun, name: str, leaving: Collection[int] = ()) -> None:
@@ -138,9 +135,8 @@ def _safe_state(run: UpgradeRun, name: str, guest: Guest, *, is_over: bool) -> s
     before = node.ha_states[guest.sid]
     if_recoverable = before if guest.vmid in node.recoverable else ""
     if not any(row.get("name") == guest.node and row.get("online") for row in session.get("/cluster/status")):
-        policy = parse_cluster_options(read.datacenter_options(session)).shutdown_policy
-        waits_for_node = node.restarted_at and policy not in _RECOVERING_POLICIES
-        return "" if waits_for_node else if_recoverable
+        # The node has no watchdog, so the guest may still run there.
+        return ""
     guest = read.refreshed_guest(session, guest)
     is_owed = any(debt.vmid == guest.vmid for debt in run.lease.record.stopped)
     was_shut_down = not guest.running and halted_by(session, guest, [guest.node])
