@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 from pve_lab import untried
 from pve_lab.errors import ApiFault, Exit
 from pve_lab.faults import BadFault
-from pve_lab.pve import daemons
+from pve_lab.pve import daemons, twice
 from pve_lab.pve.tasks import Signal, Task
 
 if TYPE_CHECKING:
@@ -276,6 +276,11 @@ def _memory(control: Control, fields: Mapping[str, Any]) -> dict[str, Any]:
         raise BadOrder(f"Guest {vmid} does not run on {node.name}.")
     process.memory = str(fields.get("value") or process.memory)
     return {"value": process.memory}
+
+
+@order("GET", "/lab/twice")
+def _twice(control: Control, _fields: Mapping[str, Any]) -> dict[str, Any]:
+    return {"twice": twice.listed(control.cluster)}
 
 
 @order("POST", "/lab/guest")

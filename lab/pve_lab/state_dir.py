@@ -5,7 +5,8 @@
 * ``etc/pve/…``: the replicated files as text;
 * ``<node>/tasks/index`` and ``<node>/tasks/<X>/<UPID>``: finished tasks and every task's log, as below /var/log/pve;
 * ``<node>/node.json``: hardware, network, daemons and processes of a node; ``<node>/volumes.json``: its own storage;
-* ``volumes.json``: shared storage; ``lab.json``: the clock, the random numbers, what guests do inside.
+* ``volumes.json``: shared storage; ``lab.json``: the clock, the random numbers, what guests do inside,
+  which guests ran twice, and the files that a node outside the cluster saw last (both since format 9).
 
 A process cannot be kept in a file: tasks that run while the cluster is saved are found dead when it is loaded, their
 locks left behind, as after a node's power cut. Faults are not kept either.
@@ -27,7 +28,7 @@ from pve_lab.pve.tasks import Task
 from pve_lab.pve.traits import Traits
 from pve_lab.sim.engine import Engine
 
-FORMAT = 8
+FORMAT = 9
 _NOT_KEPT = frozenset({"pipes", "pools", "mapped"})
 
 

@@ -127,6 +127,7 @@ def running_lab(
         assert line, f"the lab did not start with {path}"
         lab = Lab(json.loads(line), speed)
         yield lab
+        assert not lab.control("GET", "/twice")["twice"]
         if check and PATHS.exists():
             wrong = sorted(set(Schema().violations(lab.requests())))
             assert not wrong, "requests that Proxmox VE does not publish:\n" + "\n".join(wrong)

@@ -260,3 +260,32 @@ def test_a_service_moves_on_every_release(release: float) -> None:
     assert settle(lab) == {"vm:100": "pve2"} and service(lab, "vm:100")["running"] == 1
     fencing = [row for row in lab.get("/cluster/ha/status/current") if row["type"] == "fencing"]
     assert bool(fencing) == (release >= 9.2)
+
+
+def _preferring_pve1(release: str, failback: bool) -> Lab:
+    nodes = {name: {"release": release} for name in ("pve1", "pve2", "pve3")}
+    if release == "8.4":
+        groups = {"home": {"nodes": ["pve1"], "nofailback": not failback}}
+        return make({100: {"node": "pve1", "ha": {"group": "home"}}}, nodes, ha={"groups": groups})
+    rules = {"home": {"type": "node-affinity", "resources": ["vm:100"], "nodes": ["pve1"]}}
+    return make({100: {"node": "pve1", "ha": {"failback": int(failback)}}}, nodes, ha={"rules": rules})
+
+
+@pytest.mark.parametrize("failback", [True, False])
+@pytest.mark.parametrize("release", ["8.4", "9.2"])
+@pytest.mark.parametrize("leaves_by", ["migration", "maintenance"])
+def test_only_with_failback_a_guest_returns_to_its_preferred_node(leaves_by: str, release: str, failback: bool) -> None:
+    """HA/Manager.pm:select_service_node asks for failback before it looks at the node that was in maintenance mode."""
+    lab = _preferring_pve1(release, failback)
+    if leaves_by == "migration":
+        lab.post("/cluster/ha/resources/vm:100/migrate", {"node": "pve2"})
+    else:
+        shell(lab, "ha-manager", "crm-command", "node-maintenance", "enable", "pve1")
+        assert settle(lab) == {"vm:100": "pve2"}
+        shell(lab, "ha-manager", "crm-command", "node-maintenance", "disable", "pve1")
+    assert settle(lab) == {"vm:100": "pve1" if failback else "pve2"}
+    if release == "8.4":
+        lab.put("/cluster/ha/groups/home", {"nofailback": 0})
+    else:
+        lab.put("/cluster/ha/resources/vm:100", {"failback": 1})
+    assert settle(lab) == {"vm:100": "pve1"}

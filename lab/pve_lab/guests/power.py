@@ -20,6 +20,7 @@ from pve_lab.pve.formats import GuestConfig
 from pve_lab.pve.node import Node, Running
 from pve_lab.pve.pmxcfs import VmEntry
 from pve_lab.pve.storage_status import activate
+from pve_lab.pve.twice import let_run
 from pve_lab.pve.zfs import lacks_key
 from pve_lab.sim.engine import Sim
 
@@ -130,7 +131,7 @@ def command_vm(cluster: Cluster, node: Node, vmid: int, task: Task, command: str
             check_lock(config, "qemu")
         process = node.running.get(vmid)
         if process is not None and command == "resume" and process.qmpstatus in {"paused", "postmigrate", "io-error"}:
-            process.qmpstatus = "running"
+            let_run(cluster, process)
         if process is not None and command == "pause" and process.qmpstatus == "running":
             process.qmpstatus = "paused"
 

@@ -21,6 +21,7 @@ from pve_lab.pve.pvestatd import guest_memory
 from pve_lab.pve.releases import machines, profile
 from pve_lab.pve.storage import Volume
 from pve_lab.pve.storage_status import activate
+from pve_lab.pve.twice import let_run
 from pve_lab.pve.zfs import lacks_key
 
 if TYPE_CHECKING:
@@ -298,11 +299,13 @@ def _memory(cluster: Cluster, node: Node, vmid: int, config: GuestConfig) -> Non
         raise StartFailure(QEMU_EXITED, "kvm: cannot set up guest memory 'pc.ram': Cannot allocate memory")
 
 
-def launch(cluster: Cluster, node: Node, entry: VmEntry, config: GuestConfig, machine: str = "") -> Running:
-    """A process of the guest on a node, in state ``running``."""
+def launch(
+    cluster: Cluster, node: Node, entry: VmEntry, config: GuestConfig, machine: str = "", status: str = "running"
+) -> Running:
+    """A process of the guest on a node. :param status: what QEMU says of it."""
     qemu = entry.type == "qemu"
     process = Running(
-        entry.vmid, entry.type, node.new_pid(), cluster.engine.now,
+        entry.vmid, entry.type, node.new_pid(), cluster.engine.now, status,
         machine=(machine or running_machine(node, config)) if qemu else "", qemu=node.qemu if qemu else "",
     )  # fmt: skip
     if qemu and config.current.get("ostype") == "l26":
@@ -311,5 +314,7 @@ def launch(cluster: Cluster, node: Node, entry: VmEntry, config: GuestConfig, ma
         # Not every caller has made the checks of a start.
         process.pci = reserve_pci(cluster, node, entry.vmid, config)
     node.running[entry.vmid] = process
+    if status == "running":
+        let_run(cluster, process)
     plug(node, config)
     return process

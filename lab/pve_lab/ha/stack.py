@@ -17,7 +17,7 @@ from pve_lab.ha.initial import found_running
 from pve_lab.ha.locks import AgentLocks
 from pve_lab.ha.lrm import Lrm
 from pve_lab.ha.rules import Compiled, all_rules, compile_rules
-from pve_lab.ha.state import MANAGER_STATUS, LrmStatus, ManagerStatus
+from pve_lab.ha.state import MANAGER_STATUS, LrmStatus, ManagerStatus, read_status_files
 from pve_lab.pve.formats import parse_property_string
 from pve_lab.sim.engine import Sim
 
@@ -70,13 +70,8 @@ class HaStack:
     def start(self) -> None:
         """Bring the daemons to life, from the status files if there are any."""
         cluster = self.cluster
-        text = cluster.fs.read(MANAGER_STATUS)
-        if text is not None:
-            self.status = ManagerStatus.load(text)
-            for name in cluster.nodes:
-                lrm = cluster.fs.read(f"nodes/{name}/lrm_status")
-                if lrm is not None:
-                    self.lrm_status[name] = LrmStatus.from_dict(json.loads(lrm))
+        if cluster.fs.exists(MANAGER_STATUS):
+            self.status, self.lrm_status = read_status_files(cluster.fs, cluster.nodes)
         elif self.resources() or cluster.file.get("ha"):
             found_running(self, cluster.file.get("ha") or {})
         if self.status.master_node is not None:
@@ -114,11 +109,17 @@ class HaStack:
 
     def flush(self) -> None:
         """Write the status files, which the daemons keep in memory, into /etc/pve."""
-        if self.status.master_node is not None:
-            text = json.dumps({**self.status.as_dict(), "uids": self.status.uids})
-            self.cluster.fs.write(MANAGER_STATUS, text)
-            for name, lrm in self.lrm_status.items():
-                self.cluster.fs.write(f"nodes/{name}/lrm_status", json.dumps(lrm.as_dict()))
+        for path, text in self.status_files().items():
+            self.cluster.fs.write(path, text)
+
+    def status_files(self) -> dict[str, str]:
+        """Return the texts of the status files by their paths."""
+        if self.status.master_node is None:
+            return {}
+        files = {MANAGER_STATUS: json.dumps({**self.status.as_dict(), "uids": self.status.uids})}
+        for name, lrm in self.lrm_status.items():
+            files[f"nodes/{name}/lrm_status"] = json.dumps(lrm.as_dict())
+        return files
 
     def _membership(self, node: Node) -> None:
         if node.member and node.powered and self._begun and node.name not in self.lrms:

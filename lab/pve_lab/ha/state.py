@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     from pve_lab.ha.config import Resource
     from pve_lab.pve.cluster import Cluster
+    from pve_lab.pve.pmxcfs import Pmxcfs
 
 SUCCESS, ERROR, TRY_AGAIN, WRONG_NODE = 0, 1, 2, 3
 UNKNOWN_SERVICE, IGNORED, DIED = 7, 8, 255
@@ -161,6 +162,13 @@ class ManagerStatus:
         )  # fmt: skip
         status.reindex()
         return status
+
+
+def read_status_files(fs: Pmxcfs, nodes: Iterable[str]) -> tuple[ManagerStatus, dict[str, LrmStatus]]:
+    """Return the status of the manager, and those of the nodes that have written one."""
+    texts = {name: fs.read(f"nodes/{name}/lrm_status") for name in nodes}
+    lrms = {name: LrmStatus.from_dict(json.loads(text)) for name, text in texts.items() if text is not None}
+    return ManagerStatus.load(fs.read(MANAGER_STATUS) or "{}"), lrms
 
 
 class NodeStates:

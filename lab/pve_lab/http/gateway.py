@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Mapping
+from contextlib import nullcontext
 from typing import Any, cast
 
 import pve_lab.api  # noqa: F401  # pylint: disable=unused-import  # registers every method
@@ -20,6 +21,7 @@ from pve_lab.http.params import verify
 from pve_lab.http.requestlog import RequestLog
 from pve_lab.http.router import ANYBODY, WORLD, Call, Check, Route, Router
 from pve_lab.pve.cluster import Cluster
+from pve_lab.pve.last_read import seen_from
 from pve_lab.pve.node import Node
 from pve_lab.pve.users import Identity
 from pve_lab.sim.engine import Sim
@@ -127,7 +129,8 @@ class Gateway:
         if route.protected and not target.daemon_up:
             raise ProxyFault("Connection refused")
         call.params = verify(route, params, target.release)
-        data = route.handler(call)
+        with seen_from(self.cluster, target) if request.method == "GET" else nullcontext():
+            data = route.handler(call)
         if inspect.isgenerator(data):
             data = yield from self._wait(call, cast(Sim, data), proxied=target is not node or route.protected)
         return self._success(data)

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from pve_lab.pve import last_seen
+from pve_lab.pve import last_read, last_seen
 from pve_lab.pve.cluster import Cluster
 
 
@@ -36,6 +36,7 @@ def start_daemons(cluster: Cluster, states: Mapping[str, str] | None = None) -> 
     cluster.ha = HaStack(cluster)
     cluster.statd.start()
     cluster.ha.start()
+    last_read.watch(cluster)
     cluster.replication = Replication(cluster)
     cluster.replication.start()
     watch_boots(cluster)

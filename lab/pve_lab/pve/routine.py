@@ -104,7 +104,7 @@ def _back_up_guest(cluster: Cluster, node: Node, entry: VmEntry, mode: str, task
         return
     cluster.set_lock(entry, "backup")
     if borrowed:
-        launch(cluster, node, entry, cluster.config(entry)).qmpstatus = "prelaunch"
+        launch(cluster, node, entry, cluster.config(entry), status="prelaunch")
     if stopped:
         task.log("INFO: stopping virtual guest")
         del node.running[entry.vmid]

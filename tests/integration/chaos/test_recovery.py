@@ -30,7 +30,7 @@ def test_nothing_runs_twice_and_nothing_is_lost(seed):
 @pytest.mark.parametrize(
     ("harm", "first_seed", "guards"),
     [
-        ("twice", 13, [(recover, "require_off")]),
+        pytest.param("twice", 13, [(recover, "require_off")], marks=pytest.mark.runs_twice),
         ("mixed", 21, [(takeover, "rollback_commands")]),
         ("lost", 21, [(holds, "holds_for"), (holds, "holds_for_others")]),
         ("lost", 50, [(receivers, "parse_receivers")]),

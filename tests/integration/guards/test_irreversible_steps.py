@@ -441,7 +441,9 @@ def a_token_is_replaced_by_one_whose_secret_nobody_has(proof):
 
 @pytest.mark.parametrize("stays", [True, False], ids=["with", "without"])
 @pytest.mark.parametrize("harm", CASES)
-def test_only_the_proof_prevents_the_harm(harm, stays, monkeypatch, tmp_path):
+def test_only_the_proof_prevents_the_harm(harm, stays, monkeypatch, tmp_path, request):
+    if harm is a_guest_runs_twice and not stays:
+        request.applymarker(pytest.mark.runs_twice)
     assert harm(Proof(stays, monkeypatch, tmp_path)) is (not stays)
 
 

@@ -243,6 +243,7 @@ def test_a_job_that_the_operator_has_disabled_stays_so():
     assert (job_states(lab), kept(lab), records(lab)) == ({"100-0": ("pve1", "disabled")}, ["vm-100-disk-0"], [])
 
 
+@pytest.mark.runs_twice
 def test_a_false_statement_is_found_out_when_the_node_returns():
     lab = alive({100: vm()})
     lab.cluster.cut_off(lab.cluster.nodes["pve1"])

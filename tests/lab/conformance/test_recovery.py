@@ -96,6 +96,7 @@ def test_ha_recovers_a_guest_that_is_added_after_the_death(story, status, sid, g
     assert (vmid, target) in running(lab)
 
 
+@pytest.mark.runs_twice
 def test_ha_starts_a_guest_of_a_node_that_is_only_cut_off_a_second_time():
     lab = alive({410: shared("pve3"), 130: shared("pve2", ha=True)}, ha={"settled": True})
     lab.cluster.cut_off(lab.cluster.nodes["pve3"])

@@ -26,6 +26,7 @@ from pve_lab.guests.trim import trim_if_agent_runs, trims_after_moves
 from pve_lab.pve.formats import GuestConfig, parse_property_string, render_bytes
 from pve_lab.pve.last_seen import written
 from pve_lab.pve.pvestatd import guest_memory
+from pve_lab.pve.twice import let_run
 from pve_lab.sim.engine import Sim
 
 if TYPE_CHECKING:
@@ -290,7 +291,7 @@ class QemuMigration(Migration):
             self.ram.cancel()
         process = self.node.running.get(self.vmid)
         if process is not None and process.qmpstatus in {"postmigrate", "finish-migrate"}:
-            process.qmpstatus = "running"
+            let_run(self.cluster, process)
         self.leftover = self.enter("cleanup")
         if self.leftover != "leave-lock":
             self._unlock_source()

@@ -16,6 +16,7 @@ from pve_lab.pve.node import Running
 from pve_lab.pve.storage import Volume
 from pve_lab.pve.storage_types import allocated_size
 from pve_lab.pve.thin_pools import data_bytes
+from pve_lab.pve.twice import let_run
 from pve_lab.sim.engine import Sim
 
 if TYPE_CHECKING:
@@ -97,8 +98,7 @@ class Target:
         entry = m.cluster.guest(m.vmid)
         if entry is None:
             raise Die(f"unable to find configuration file for VM {m.vmid} - no such machine")
-        self.process = launch(m.cluster, m.target, entry, config, machine)
-        self.process.qmpstatus = "inmigrate"
+        self.process = launch(m.cluster, m.target, entry, config, machine, "inmigrate")
         if process is not None:
             self.process.started = m.engine.now
             self.process.memory = process.memory
@@ -159,7 +159,7 @@ class Target:
 
     def resume(self) -> None:
         if self.process is not None:
-            self.process.qmpstatus = "running"
+            let_run(self.m.cluster, self.process)
 
     def stop(self) -> Sim:
         """``qm stop --skiplock --migratedfrom``: whatever runs there under this number."""

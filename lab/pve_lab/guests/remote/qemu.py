@@ -16,6 +16,7 @@ from pve_lab.guests.migrate.scan import has_clones
 from pve_lab.guests.remote.sender import Sender
 from pve_lab.guests.resources import clipboard_blocks, local_resources
 from pve_lab.pve.storage import Volume
+from pve_lab.pve.twice import let_run
 from pve_lab.sim.engine import Sim
 
 _SCAN = "Problem found while scanning volumes - "
@@ -152,7 +153,7 @@ class RemoteVm(Sender, QemuMigration):
                 work.cancel()
         process = self.node.running.get(self.vmid)
         if process is not None and process.qmpstatus in {"postmigrate", "finish-migrate"}:
-            process.qmpstatus = "running"
+            let_run(self.cluster, process)
         self._unlock_source()
         yield from self.command("stop", self.tunnel.stop)
         yield from self.close_tunnel(cleanup=True)

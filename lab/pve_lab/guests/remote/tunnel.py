@@ -22,6 +22,7 @@ from pve_lab.pve.storage import Volume
 from pve_lab.pve.storage_types import allocated_size
 from pve_lab.pve.tasks import Task
 from pve_lab.pve.thin_pools import data_bytes
+from pve_lab.pve.twice import let_run
 from pve_lab.pve.users import Identity
 from pve_lab.sim.engine import Sim
 
@@ -151,8 +152,8 @@ class Tunnel:
             yield from boot_ct(cluster, self.node, self.entry, config, self.task)
         else:
             yield from checked_start(cluster, self.node, self.to.vmid, config, machine, self.task)
-            process = launch(cluster, self.node, self.entry, config, machine)
-            process.qmpstatus, process.memory = "inmigrate", memory
+            process = launch(cluster, self.node, self.entry, config, machine, "inmigrate")
+            process.memory = memory
             process.growing_since = None
         if not self.node.powered:
             self.stop()
@@ -160,7 +161,11 @@ class Tunnel:
     def set_status(self, status: str) -> None:
         if self.to.vmid not in self.node.running:
             raise Die(f"VM {self.to.vmid} not running")
-        self.node.running[self.to.vmid].qmpstatus = status
+        process = self.node.running[self.to.vmid]
+        if status == "running":
+            let_run(self.cluster, process)
+        else:
+            process.qmpstatus = status
 
     def stop(self) -> None:
         self.node.running.pop(self.to.vmid, None)
