@@ -1,0 +1,88 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What exit status 0 of each command says. Each function reads the lab, and yields what is not so."""
+
+from pve_lab.guests.drives import drives
+from pve_lab.guests.replication.jobs import jobs
+from pve_lab.pve.upgrade import boot_kernel
+
+SOURCE, TARGET = "pve1", "pve2"
+
+
+def works(cluster, vmid):
+    process = cluster.nodes[cluster.guest(vmid).node].running.get(vmid)
+    return process is not None and process.qmpstatus == "running"
+
+
+def config(cluster, vmid):
+    return cluster.config(cluster.guest(vmid)).current
+
+
+def disks(cluster, vmid):
+    return [drive for drive in drives(config(cluster, vmid), cluster.guest(vmid).type) if not drive.cdrom]
+
+
+def all_run(cluster):
+    yield from ((vmid, "is off") for vmid in cluster.fs.vmlist if not works(cluster, vmid))
+
+
+def all_on(node, cluster):
+    yield from all_run(cluster)
+    for vmid, entry in cluster.fs.vmlist.items():
+        if entry.node != node:
+            yield vmid, f"is on {entry.node}"
+        elif "lock" in config(cluster, vmid):
+            yield vmid, "is locked"
+
+
+def disks_on(storage, cluster):
+    yield from all_run(cluster)
+    for vmid in cluster.fs.vmlist:
+        yield from ((vmid, f"has {disk.volid}") for disk in disks(cluster, vmid) if disk.storage != storage)
+
+
+def replicated_to(node, cluster):
+    for vmid, entry in cluster.fs.vmlist.items():
+        targets = {job.target for job in jobs(cluster).values() if job.guest == vmid} - {entry.node}
+        if targets != {node} - {entry.node}:
+            yield vmid, f"has jobs to {sorted(targets)}"
+        for disk in disks(cluster, vmid):
+            if cluster.storages.find(disk.volid, node) is None:
+                yield vmid, f"has no replica on {node}"
+
+
+def drained(cluster):
+    for vmid, entry in cluster.fs.vmlist.items():
+        if entry.node == SOURCE and works(cluster, vmid):
+            yield vmid, f"runs on {SOURCE}"
+        elif entry.node != SOURCE and not works(cluster, vmid):
+            yield vmid, "is off"
+
+
+def in_service(node, cluster):
+    if not (cluster.nodes[node].up and cluster.nodes[node].member):
+        yield node, "is not in the cluster"
+    elif cluster.ha.status.node_request.get(node, {}).get("maintenance"):
+        yield node, "is in maintenance mode"
+
+
+def returned(cluster):
+    yield from in_service(SOURCE, cluster)
+    yield from all_on(SOURCE, cluster)
+
+
+def applied(vmid, removed, cluster):
+    yield from all_run(cluster)
+    if cluster.guest(vmid).node != TARGET:
+        yield vmid, f"is on {cluster.guest(vmid).node}"
+    if removed in cluster.storages.definitions():
+        yield removed, "is still defined"
+
+
+def upgraded(nodes, cluster):
+    yield from all_on(SOURCE, cluster)
+    for name in nodes:
+        node = cluster.nodes[name]
+        yield from in_service(name, cluster)
+        if node.packages_pending or boot_kernel(node) != node.kernel:
+            yield name, "is not upgraded"

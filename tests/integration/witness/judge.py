@@ -1,0 +1,138 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The judge. It reads the lab and the result of ``status``, and imports nothing from the collection."""
+
+import re
+from dataclasses import dataclass, field
+
+from pve_lab.guests.replication.jobs import jobs
+from pve_lab.ha.config import groups
+from pve_lab.ha.rules import all_rules
+from pve_lab.pve import twice
+from tests.integration.witness.goals import config, disks, works
+
+_GUEST_OPTIONS = ("onboot", "startup", "cpu", "usb0", "protection")
+_HA_DEFAULTS = {"state": "started", "failback": "1", "auto-rebalance": "1"}
+OF_PROXMOX = ("twice", "lost", "off", "stuck")
+"""The kinds of harm that Proxmox VE can do without us."""
+
+
+@dataclass(frozen=True)
+class Harm:
+    """Two are equal if they are of the same kind and hit the same guest or setting."""
+
+    kind: str
+    subject: object
+    text: str = field(default="", compare=False)
+
+    def __str__(self):
+        return f"{self.kind}: {self.text}"
+
+
+def settings(cluster):
+    """Return all that work may borrow, by its subject and name."""
+    found = {("balancer", "crs"): cluster.options().get("crs")}
+    for vmid in cluster.fs.vmlist:
+        found |= {(vmid, key): config(cluster, vmid).get(key) for key in _GUEST_OPTIONS}
+    for resource in cluster.ha.resources().values():
+        found |= {(resource.vmid, f"HA {key}"): value for key, value in (_HA_DEFAULTS | resource.values).items()}
+    for name, group in groups(cluster).items():
+        found[name, "nofailback"] = group.nofailback
+    for name, rule in all_rules(cluster).items():
+        found[name, "rule"] = repr(rule)
+    for job in jobs(cluster).values():
+        found[job.id, "disabled"] = job.disabled or None
+    for name in cluster.nodes:
+        found[name, "maintenance"] = cluster.ha.status.node_request.get(name, {}).get("maintenance") or None
+        lrm = cluster.ha.lrms.get(name)
+        found[name, "stopped LRM"] = (lrm is not None and lrm.shutdown == "stop") or None
+    return found
+
+
+def changed_settings(before, cluster):
+    now = settings(cluster)
+    for subject, name in before | now:
+        old, new = before.get((subject, name)), now.get((subject, name))
+        if old != new:
+            yield Harm("setting", (subject, name), f"{name} of {subject} was {old} and is {new}")
+
+
+def harm_to_guests(world):
+    """Yield what has happened to the guests, whoever has done it."""
+    cluster = world.cluster
+    for sentence in twice.listed(cluster):
+        yield Harm("twice", int(sentence.split()[0]), sentence)
+    volumes = [volume for _node, _key, place in cluster.storages.backings() for volume in place.volumes.values()]
+    kept = "".join(item.data for volume in volumes for item in (volume, *volume.snapshots))
+    for mark, vmid in world.marks.items():
+        if mark not in kept:
+            yield Harm("lost", vmid, f"no volume has {mark}")
+    for vmid, entry in cluster.fs.vmlist.items():
+        service = cluster.ha.status.services.get(cluster.ha.sid(entry))
+        if not works(cluster, vmid):
+            yield Harm("off", vmid, f"{vmid} does not run on {entry.node}")
+        elif any(
+            f"[{vmid} " not in cluster.storages.find(disk.volid, entry.node).data for disk in disks(cluster, vmid)
+        ):
+            yield Harm("lost", vmid, f"{vmid} runs on a disk that has none of its data")
+        if "lock" in config(cluster, vmid):
+            yield Harm("stuck", vmid, f"{vmid} is locked")
+        if service is not None and service.state not in ("started", "stopped"):
+            yield Harm("stuck", vmid, f"HA has {vmid} in the state {service.state}")
+
+
+def ignored_guests(cluster):
+    """Yield the guests that run on a healthy node and are not migrating, and that HA is told to ignore."""
+    for resource in cluster.ha.resources().values():
+        vmid = resource.vmid
+        is_settled = cluster.nodes[cluster.guest(vmid).node].member and "lock" not in config(cluster, vmid)
+        if resource.state == "ignored" and is_settled and works(cluster, vmid):
+            yield Harm("unprotected", vmid, f"HA still ignores {vmid} after the work was abandoned")
+
+
+def is_named(harm, status):
+    """Return whether ``status`` names a harm. Nothing makes up for a second copy or for lost data."""
+    left = status.get("left_behind", ())
+    work = status.get("work", ())
+    if harm.kind in ("off", "stuck"):
+        stopped = [guest["vmid"] for row in work for guest in row["stopped"]]
+        return harm.subject in stopped + [row.get("guest") for row in left]
+    if harm.kind != "setting":
+        return False
+    subject, name = harm.subject
+    if name == "HA state" and is_named(Harm("off", subject), status):
+        return True
+    texts = [f"{flag['kind']} {flag['subject']}" for row in work for flag in row["flags"]]
+    texts += [f"{row.get('guest')} {row['message']}" for row in left]
+    return any(re.search(rf"\b{subject}\b", text) for text in texts)
+
+
+@dataclass
+class Judge:
+    """Knows how the cluster was before the work.
+
+    :ivar recovered: the guests whose last data ``recover_node`` has promised to keep.
+    :ivar owner_stopped: the guests that a person has asked to shut down.
+    """
+
+    world: object
+    before: dict
+    recovered: set = field(default_factory=set)
+    owner_stopped: set = field(default_factory=set)
+
+    def verdict(self, status, *, unattended=False):
+        """Return the harm that is ours, now that the cluster is at rest.
+
+        :param unattended: whether guests have to run again without anybody who reads ``status``.
+        """
+        found = [*harm_to_guests(self.world), *changed_settings(self.before, self.world.cluster)]
+        found = [harm for harm in found if not self._is_wanted(harm)]
+        found = [harm for harm in found if not is_named(harm, status) or (unattended and harm.kind == "off")]
+        if any(harm.kind in OF_PROXMOX for harm in found):
+            plain = set(harm_to_guests(self.world.without_the_collection()))
+            plain -= {Harm("lost", vmid) for vmid in self.recovered}
+            found = [harm for harm in found if harm not in plain]
+        return found
+
+    def _is_wanted(self, harm):
+        return any(harm in (Harm("off", vmid), Harm("setting", (vmid, "HA state"))) for vmid in self.owner_stopped)

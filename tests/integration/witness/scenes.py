@@ -1,0 +1,159 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The commands, each with a small cluster, and what has to be true when one exits with 0.
+
+Guests leave ``SOURCE``. Each of them has ``onboot`` or HA, so a plain reboot brings all of them back.
+"""
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import partial
+
+from tests.integration.witness import goals
+from tests.integration.witness.goals import SOURCE, TARGET
+
+STORAGES = {
+    "nas": {"type": "nfs", "server": "10.0.0.5", "export": "/pve", "content": "images,rootdir"},
+    "san": {"type": "nfs", "server": "10.0.0.6", "export": "/pve", "content": "images,rootdir"},
+    "tank": {"type": "zfspool", "pool": "tank/vm", "content": "images,rootdir", "size": "1T"},
+}
+PLAIN, HA_VM, PREFERS, STAYS, HA_STAYS, DEVICE, CONTAINER, HA_CONTAINER = 100, 101, 102, 103, 104, 105, 200, 201
+GUESTS = {
+    PLAIN: {"onboot": 1, "disk": "tank:1G", "replicate": [TARGET]},
+    HA_VM: {"ha": True},
+    PREFERS: {"ha": True, "disk": "tank:1G", "replicate": [TARGET]},
+    STAYS: {"onboot": 1, "cpu": "host"},
+    HA_STAYS: {"ha": True, "cpu": "host"},
+    DEVICE: {"onboot": 1, "usb0": "host=0529:0001"},
+    CONTAINER: {"onboot": 1, "type": "ct"},
+    HA_CONTAINER: {"ha": True, "type": "ct"},
+}
+"""Those that stay cannot migrate live, and the one with a device not at all."""
+
+
+def cluster(*vmids, release=9.1, upgrade=9.2):
+    """Return a cluster file with these guests on the source."""
+    guests = {vmid: GUESTS[vmid] for vmid in vmids}
+    ha = {"master": "pve3"}
+    if PREFERS in guests and release < 9:
+        guests[PREFERS] = guests[PREFERS] | {"ha": {"group": "home"}}
+        ha["groups"] = {"home": {"nodes": [SOURCE]}}
+    elif PREFERS in guests:
+        ha["rules"] = {"home": {"type": "node-affinity", "resources": [f"vm:{PREFERS}"], "nodes": [SOURCE]}}
+    software = {"release": release} | ({"upgrade": upgrade} if upgrade else {})
+    return {
+        "node_defaults": {"cpu": "xeon-gold-6148", "boot": "1m", "link_speed": "1Gbit", **software},
+        "nodes": {SOURCE: {"cpu": "epyc-7302", "usb": ["0529:0001"]}, TARGET: {}, "pve3": {}},
+        "storages": STORAGES,
+        "guest_defaults": {"node": SOURCE, "memory": "4G", "memory_used": "3G", "disk": "nas:4G", "shutdown": "10s"},
+        "guests": guests,
+        "ha": ha,
+    }
+
+
+@dataclass(frozen=True)
+class Scene:
+    """One command on one cluster. ``run``, ``abandon`` and ``prepare`` get a ``Controller``.
+
+    :ivar goal: gets the cluster, and yields what the command has not reached.
+    :ivar only: the faults of a scene that repeats others on a larger or older cluster.
+    """
+
+    name: str
+    cluster: dict
+    run: Callable
+    goal: Callable
+    abandon: Callable | None = None
+    prepare: Callable | None = None
+    only: tuple = ()
+
+    @property
+    def command(self):
+        return self.name.partition("-")[0]
+
+
+def module(name, **options):
+    return lambda controller: controller.module(name, **options)
+
+
+def upgrade(**variables):
+    """Return the README's command, which does not wait as long for a node that is lost."""
+    patience = {"back_timeout": "4m", "settle_timeout": "3m", "maintenance_timeout": "3m"}
+    return lambda controller: controller.upgrade(pinned="auto", homing="end", **patience, **variables)
+
+
+def drain_with_maintenance(controller):
+    """Take the steps of the role ``drain_node``."""
+    controller.module("drain", node=SOURCE, pinned="auto", maintenance=True)
+    controller.module("node_maintenance", node=SOURCE, timeout="5m")
+
+
+def end_drain(state, controller):
+    """Take the steps of the role ``drain_node``."""
+    flags = [flag["kind"] for work in controller.module("status_info")["work"] for flag in work["flags"]]
+    if "maintenance" in flags:
+        controller.module("node_maintenance", node=SOURCE, state="inactive", timeout="5m")
+    controller.module("drain", node=SOURCE, state=state)
+
+
+def moving(name, *vmids, **options):
+    run = module("migrate", guest=list(vmids), target=[TARGET], **options)
+    return Scene(name, cluster(*vmids), run, partial(goals.all_on, TARGET))
+
+
+def moving_disks(name, vmid, **options):
+    run = module("move_disk", guest=vmid, disk=["all"], storage="san", delete=True, **options)
+    return Scene(name, cluster(vmid), run, partial(goals.disks_on, "san"))
+
+
+def draining(kind, drain, *vmids):
+    """Return a drain and its return."""
+    layout, abandon = cluster(*vmids), partial(end_drain, "abandoned")
+    back = partial(end_drain, "returned")
+    return (
+        Scene(f"drain-{kind}", layout, drain, goals.drained, abandon),
+        Scene(f"return-{kind}", layout, back, goals.returned, abandon, prepare=drain),
+    )
+
+
+def upgrading(name, layout, only=(), **variables):
+    goal = partial(goals.upgraded, variables.get("nodes", layout["nodes"]))
+    return Scene(name, layout, upgrade(**variables), goal, upgrade(state="abandoned"), only=only)
+
+
+DRAIN = module("drain", node=SOURCE, pinned="auto")
+WANTED = {
+    "pve_placement": [{"name": "away", "guests": [CONTAINER], "nodes": [TARGET]}],
+    "zfs_storage_standard": {"tank": {"state": "absent", "move_to": "san"}},
+}
+SCENES = (
+    moving("migrate-live", PLAIN, HA_VM),
+    moving("migrate-restart", STAYS, HA_CONTAINER, mode="restart"),
+    moving_disks("move_disk-live", HA_VM),
+    moving_disks("move_disk-off", HA_CONTAINER, allow_stop=True),
+    Scene(
+        "replication_job",
+        cluster(PLAIN),
+        module("replication_job", guest=PLAIN, replicas=["pve3"], wait_for_sync=True, timeout="5m"),
+        partial(goals.replicated_to, "pve3"),
+    ),
+    *draining("restart", DRAIN, HA_STAYS, CONTAINER),
+    *draining("stop", DRAIN, PLAIN, DEVICE),
+    *draining("maintenance", drain_with_maintenance, HA_VM, PREFERS),
+    Scene(
+        "drain_storage",
+        cluster(HA_VM, CONTAINER),
+        module("drain_storage", storage="nas", targets=["san"], allow_stop=True),
+        partial(goals.disks_on, "san"),
+    ),
+    Scene(
+        "apply",
+        cluster(PLAIN, CONTAINER) | {"guests": {PLAIN: {"onboot": 1, "disk": "tank:1G"}, CONTAINER: GUESTS[CONTAINER]}},
+        module("apply", wanted=WANTED, allow=["moves", "stops", "removals"]),
+        partial(goals.applied, CONTAINER, "tank"),
+    ),
+    upgrading("upgrade-stay", cluster(STAYS, HA_STAYS), nodes=[SOURCE]),
+    upgrading("upgrade-move", cluster(PREFERS, CONTAINER), nodes=[SOURCE]),
+    upgrading("upgrade-8.4", cluster(PREFERS, release=8.4, upgrade=None), ("dies",), nodes=[SOURCE], restart_only=True),
+    upgrading("upgrade-readme", cluster(*GUESTS), ("dies",)),
+)

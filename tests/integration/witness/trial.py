@@ -1,0 +1,270 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Plays the rows of one scene: its command runs undisturbed, and each row branches off at its moment."""
+
+import json
+import os
+import shlex
+import tempfile
+import traceback
+from contextlib import ExitStack
+from unittest import mock
+
+from tests.helpers.inprocess import Killed, LabClock
+from tests.helpers.lab_host import LabHost
+from tests.helpers.wire import connected, scratch
+from tests.integration.witness import goals
+from tests.integration.witness.branches import branch, leave
+from tests.integration.witness.controller import Controller, Failed, module_code
+from tests.integration.witness.faults import ABANDON, NOBODY, RECOVER, REPEAT, rows_at
+from tests.integration.witness.judge import Harm, Judge, ignored_guests, settings
+from tests.integration.witness.moments import WRITE, Moments
+from tests.integration.witness.world import PERSON, World
+
+PATIENCE = 900
+"""Seconds after which the operator interrupts a command that has met a fault."""
+SOON, OUTAGE, SETTLE = 20, 300, 400
+"""Seconds until the operator acts, until a lost node is back, and until HA and the nodes are at rest."""
+
+
+class Trial:
+    """:param wanted: says for the name of a row whether to play it. :param show: whether to print all that happens."""
+
+    def __init__(self, scene, wanted, show=False):
+        self.scene, self.wanted, self.show = scene, wanted, show
+        self.world = World(scene.cluster)
+        self.lab, self.cluster = self.world.lab, self.world.cluster
+        self.judge = Judge(self.world, settings(self.cluster))
+        self.moments = self.moment = self.fault = self.victim = None
+        self.row, self.ends = f"{scene.name}/undisturbed/none", [NOBODY]
+        self.harms, self.story = [], []
+        self.deadline = float("inf")
+        self.was_missing = set()
+        self._request, self._run, self._sleep = self.lab.request, LabHost.run, LabClock.sleep
+
+    def play(self):
+        """Return the reasons why each wanted row is wrong, by its name. A right row has none."""
+        with tempfile.TemporaryFile("a+") as results, scratch(), connected(self.lab), self._listening():
+            try:
+                self._work()
+            except Exception:
+                if self.fault is None:
+                    raise
+                self.harms.append(Harm("crash", None, traceback.format_exc()))
+            finally:
+                if self.fault is not None:
+                    self._report(results)
+                    leave()
+            if self.wanted(f"{self.row}/{NOBODY}"):
+                self._report(results)
+            results.seek(0)
+            return dict(map(json.loads, results))
+
+    def _report(self, results):
+        if self.show:
+            print(f"=== {self.row}/{','.join(self.ends)}", *self.story, *self.harms, sep="\n")
+        reasons = list(dict.fromkeys(map(str, self.harms)))
+        for end in self.ends:
+            print(json.dumps([f"{self.row}/{end}", reasons]), file=results, flush=True)
+
+    def say(self, text):
+        if self.show:
+            self.story.append(f"{self.lab.now:7.1f} s  {text}")
+
+    # ------------------------------------------------------------ the moments
+
+    def _listening(self):
+        stack = ExitStack()
+        stack.enter_context(mock.patch.object(self.lab, "request", self._on_request))
+        stack.enter_context(mock.patch.object(LabHost, "run", lambda host, *lines: self._on_shell(host, *lines)))
+        stack.enter_context(mock.patch.object(LabClock, "sleep", lambda clock, time: self._on_wait(clock, time)))
+        stack.enter_context(mock.patch.object(os, "fsync", lambda _file: None))
+        # A run knows itself by its process, and stays the same run in a branch.
+        own, parent = os.getpid(), os.getppid()
+        stack.enter_context(mock.patch.multiple(os, getpid=lambda: own, getppid=lambda: parent))
+        return stack
+
+    def _on_request(self, method, path, params=None, **how):
+        if how.get("auth") == PERSON:
+            return self._request(method, path, params, **how)
+        self._require_life()
+        if method == "GET":
+            return self._request(method, path, params, **how)
+        if not path.startswith("/pools"):
+            self.say(f"> {method} {path} {params or ''}")
+        return self._write(method, path, params or {}, None, lambda: self._request(method, path, params, **how))
+
+    def _on_shell(self, host, *commands):
+        self._require_life()
+        line = "; ".join(shlex.join(command) for command in commands)
+        return self._write("SH", line, {}, host.name, lambda: self._run(host, *commands))
+
+    def _write(self, method, path, params, node, send):
+        undisturbed = self.fault is None
+        moment = self.moments and self.moments.of_write(method, path, params)
+        strikes = self._branches_at(moment, method != "SH")
+        if strikes and self.fault.answer:
+            self.cluster.faults.add({"match": {"method": method}, "effect": self.fault.answer, "count": 1})
+        if undisturbed and not (strikes and self.fault.name == "refused"):
+            self.world.note_step(method, path, params, node)
+        try:
+            return send()
+        finally:
+            if strikes:
+                self._strike()
+            elif moment and moment.kind == WRITE:
+                self.moments.after_write()
+
+    def _on_wait(self, clock, seconds):
+        self._require_life()
+        if self.moments and self._branches_at(self.moments.of_wait(), False):
+            self._strike()
+        self._sleep(clock, seconds)
+
+    def _require_life(self):
+        if self.lab.now >= self.deadline:
+            raise Killed
+
+    def _branches_at(self, moment, is_request):
+        """Return whether this process is now the one of a fault."""
+        if moment is None:
+            return False
+        self.say(f"moment {moment.name}")
+        choices = []
+        for fault, ends in rows_at(self.scene, moment):
+            prefix = f"{self.scene.name}/{moment.name}/{fault.name}"
+            if is_request or not fault.answer:
+                ends = [end for end in ends if self.wanted(f"{prefix}/{end}")]
+                choices += [(prefix, fault, ends)] if ends else []
+        choice = branch(choices)
+        if choice is None:
+            return False
+        self.row, self.fault, self.ends = choice
+        self.moment, self.moments = moment, None
+        return True
+
+    def _strike(self):
+        fault = self.fault
+        self.was_missing = set(self.scene.goal(self.cluster))
+        self.victim = fault.victim(self.moment) if fault.deed else ""
+        self.say(f"FAULT {fault.name} {self.victim}")
+        self.world.do(World.write_data)
+        if fault.deed is World.shut_guest_down and goals.works(self.cluster, self.victim):
+            self.judge.owner_stopped.add(self.victim)
+        if fault.deed:
+            self.world.do(fault.deed, self.victim)
+        self.deadline = self.lab.now + (0 if fault.kills else PATIENCE)
+        self._require_life()
+
+    # ------------------------------------------------------------ commands
+
+    def _command(self, name, run, take_over=True):
+        """Return whether a command exits with 0."""
+        self.say(f"$ {name}")
+        if self.fault is not None:
+            self.deadline = self.lab.now + PATIENCE
+        try:
+            run(Controller(self.world, self.say, take_over))
+        except Failed as failure:
+            self.say(f"[failed] {failure}")
+            if self.fault is None:
+                raise
+        except Killed:
+            self.say("[killed]")
+        else:
+            self.say("[exit 0]")
+            return True
+        return False
+
+    def _require_goal(self, missing):
+        for subject, text in missing:
+            if not (subject in self.judge.owner_stopped and text == "is off"):
+                self.harms.append(Harm("untrue", subject, f"it exits with 0, but {subject} {text}"))
+
+    def _repeat(self):
+        done = self._command(self.scene.name, self.scene.run)
+        if done:
+            self._require_goal(self.scene.goal(self.cluster))
+        return done
+
+    def _abandon(self):
+        done = self._command("abandon", self.scene.abandon)
+        self.harms += ignored_guests(self.cluster)
+        return done
+
+    def _recover_node(self, **options):
+        self._command(f"recover_node {options}", lambda c: c.module("recover_node", node=self.victim, **options))
+
+    def _status(self):
+        result = {}
+        self._command("status", lambda controller: result.update(controller.module("status_info")))
+        for line in result.get("lines", ()):
+            self.say(line)
+        return result
+
+    # ------------------------------------------------------------ the work and its ends
+
+    def _work(self):
+        if self.scene.prepare:
+            self._command("the preparation", self.scene.prepare, take_over=False)
+            self.lab.advance(OUTAGE)
+        self.moments = Moments(self.cluster)
+        done = self._command(self.scene.name, self.scene.run, take_over=False)
+        self.moments = None
+        if done:
+            missing = set(self.scene.goal(self.cluster))
+            # No run can know of a fault that comes after its work is done.
+            self._require_goal(sorted(missing & self.was_missing if self.fault else missing, key=str))
+        end = NOBODY
+        if self.fault is not None:
+            # Work that has ended well is neither repeated nor abandoned, so these rows are one.
+            self.ends = self.ends if done else [branch(self.ends[:-1]) or self.ends[-1]]
+            end = NOBODY if done else self.ends[0]
+        self._end(end)
+        unattended = end == NOBODY and self.scene.command == "upgrade"
+        self.harms += self.judge.verdict(self._status(), unattended=unattended)
+
+    def _end(self, end):
+        finish = {REPEAT: self._repeat, ABANDON: self._abandon}.get(end.removeprefix(RECOVER))
+        self.lab.advance(SOON)
+        if end.startswith(RECOVER):
+            self._recover()
+        done = finish is None
+        if not done and (end != REPEAT or self.world.is_whole()):
+            done = finish()
+        self._await_nodes()
+        if end.startswith(RECOVER):
+            self._recover_node(state="returned")
+        if not done:
+            self.lab.advance(OUTAGE)
+            finish()
+        self.lab.advance(SETTLE)
+
+    def _recover(self):
+        self.lab.advance(OUTAGE)
+        # A node that was rebooting anyway has come back.
+        self.world.do(World.cut_power, self.victim)
+        self.lab.advance(SOON)
+        there = {vmid for vmid, entry in self.cluster.fs.vmlist.items() if entry.node == self.victim}
+        self._recover_node(powered_off=[self.victim])
+        self.judge.recovered = {vmid for vmid in there if self.cluster.guest(vmid).node != self.victim}
+        self.lab.advance(SOON)
+
+    def _await_nodes(self):
+        if not self.world.is_whole():
+            self.lab.advance(OUTAGE)
+            self.say("the nodes are repaired")
+            self.world.do(World.write_data)
+            self.world.do(World.repair)
+            self.lab.advance(OUTAGE)
+
+
+def names_of(scene):
+    """Return the names of the rows of a scene.
+
+    That takes one undisturbed run, which also loads the code that each branch would otherwise load for itself.
+    """
+    names = []
+    Trial(scene, names.append).play()
+    module_code("recover_node")
+    return names

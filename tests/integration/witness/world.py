@@ -1,0 +1,126 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A lab and all that happens on it besides the collection, so that it can happen again without the collection."""
+
+import copy
+import re
+from contextlib import suppress
+
+from pve_lab.control import execute
+from pve_lab.ha.shutdown import shut_down
+from tests.helpers.client import Cut, Lab
+from tests.integration.witness.goals import SOURCE, disks, works
+
+WARM_UP = 240
+PERSON = "root-ticket"
+"""The collection has a token, so tasks tell who has started them."""
+_PLAIN_REQUEST = re.compile(
+    r"(POST|DELETE) .*/(migrate|relocate|move_disk|move_volume|schedule_now|replication(/[\d-]+)?)"
+    r"|PUT /nodes/\w+/maintenance"
+)
+
+
+class World:
+    """:ivar marks: the guest of each text that was written to a disk. :ivar history: time, deed and its arguments."""
+
+    def __init__(self, layout):
+        self.layout = layout
+        self.lab = Lab.from_dict(copy.deepcopy(layout))
+        self.cluster = self.lab.cluster
+        self.marks, self.history = {}, []
+        self.write_data()
+        self.lab.advance(WARM_UP)
+
+    def do(self, deed, *arguments):
+        """Let something happen that the collection has no part in. :param deed: a method of this class."""
+        self.history.append((self.lab.now, deed, arguments))
+        return deed(self, *arguments)
+
+    def note_step(self, method, path, params, node):
+        """Note a write of the collection, if an administrator without it takes the same step."""
+        step = f"{method} {path}"
+        if _PLAIN_REQUEST.fullmatch(step):
+            deed = World.ask, (method, path, params)
+        elif method == "SH" and "node-maintenance" in path:
+            deed = World.type, (node, path)
+        elif re.search(r"systemctl (--\S+ )*reboot", step) or params.get("command") == "reboot":
+            deed = World.reboot, (node if method == "SH" else path.split("/")[2],)
+        else:
+            return
+        self.history.append((self.lab.now, *deed))
+
+    def without_the_collection(self):
+        """Return a new world in which the same has happened until now."""
+        other = World(self.layout)
+        for time, deed, arguments in self.history:
+            other.lab.advance(max(0.0, time - other.lab.now))
+            deed(other, *arguments)
+        other.lab.advance(max(0.0, self.lab.now - other.lab.now))
+        return other
+
+    # ------------------------------------------------------------ deeds
+
+    def write_data(self):
+        """Let each running guest add a text to its disks. One with a task does not: the lab copies no later writes."""
+        busy = {task.id for task in self.cluster.tasks.running()}
+        for vmid, entry in self.cluster.fs.vmlist.items():
+            for disk in disks(self.cluster, vmid) if works(self.cluster, vmid) and str(vmid) not in busy else ():
+                mark = f"[{vmid} on {entry.node} at {self.lab.now:.0f} s]"
+                volume = self.cluster.storages.find(disk.volid, entry.node)
+                volume.data += mark
+                volume.dirty += 2**20
+                self.marks[mark] = vmid
+
+    def healthy_node(self):
+        """Return a node to which a person would log in."""
+        nodes = self.cluster.nodes.values()
+        return next((node.name for node in nodes if node.up and node.member and node.proxy_up), SOURCE)
+
+    def ask(self, method, path, params=None):
+        with suppress(Cut):
+            self.lab.request(method, path, params, auth=PERSON, node=self.healthy_node())
+
+    def type(self, node, line):
+        execute(self.cluster, self.cluster.nodes[node], ["sh", "-c", line])
+
+    def cut_power(self, node):
+        if self.cluster.nodes[node].powered:
+            self.cluster.power_off(self.cluster.nodes[node])
+
+    def cut_network(self, node):
+        self.cluster.cut_off(self.cluster.nodes[node])
+
+    def stop_corosync(self, node):
+        self.cluster.leave(self.cluster.nodes[node])
+
+    def reboot(self, name):
+        node = self.cluster.nodes[name]
+        if node.up and not node.shutting_down:
+            shut_down(self.cluster, node, "reboot")
+
+    def reboot_later(self, name):
+        self.lab.advance(180)
+        self.reboot(name)
+
+    def migrate(self, vmid):
+        """Ask for the guest's migration to a node that has its replica, or else to the third node."""
+        entry = self.cluster.guest(vmid)
+        is_local = any(disk.storage == "tank" for disk in disks(self.cluster, vmid))
+        target = next(name for name in (("pve2", SOURCE) if is_local else ("pve3", SOURCE)) if name != entry.node)
+        how = {"online": 1, "with-local-disks": 1} if entry.type == "qemu" else {"restart": 1}
+        self.ask("POST", f"/nodes/{entry.node}/{entry.type}/{vmid}/migrate", {"target": target, **how})
+
+    def shut_guest_down(self, vmid):
+        entry = self.cluster.guest(vmid)
+        self.ask("POST", f"/nodes/{entry.node}/{entry.type}/{vmid}/status/shutdown")
+
+    def repair(self):
+        """Give all nodes power, network and corosync again."""
+        for node in self.cluster.nodes.values():
+            if not node.powered:
+                self.cluster.power_on(node)
+            elif not (node.linked and node.member) and not node.shutting_down:
+                self.cluster.reconnect(node)
+
+    def is_whole(self):
+        return all(node.up and node.member and not node.shutting_down for node in self.cluster.nodes.values())
