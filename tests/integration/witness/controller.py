@@ -43,10 +43,14 @@ class Screen(Terminal):
 
 
 class Controller:
-    """:param take_over: whether an earlier run may still hold the record."""
+    """:param take_over: whether an earlier run may still hold the record.
+
+    :ivar left: the guests that the last result lists as staying where they are.
+    """
 
     def __init__(self, world, say, take_over):
         self.world, self.say, self.take_over = world, say, take_over
+        self.left = []
         os.environ["XDG_STATE_HOME"] = tempfile.mkdtemp(dir=os.getcwd())
 
     def module(self, name, **options):
@@ -68,6 +72,7 @@ class Controller:
             raise Crashed(result["exception"])
         if result.get("failed"):
             raise Failed(result["msg"])
+        self.left = [row["vmid"] for row in result.get("left", ()) if "vmid" in row]
         return result
 
     def upgrade(self, **variables):

@@ -7,6 +7,7 @@ from pve_lab.guests.replication.jobs import jobs
 from pve_lab.pve.upgrade import boot_kernel
 
 SOURCE, TARGET = "pve1", "pve2"
+OFF, AWAY = "is off", "is not at home"
 
 
 def works(cluster, vmid):
@@ -23,7 +24,7 @@ def disks(cluster, vmid):
 
 
 def all_run(cluster):
-    yield from ((vmid, "is off") for vmid in cluster.fs.vmlist if not works(cluster, vmid))
+    yield from ((vmid, OFF) for vmid in cluster.fs.vmlist if not works(cluster, vmid))
 
 
 def all_on(node, cluster):
@@ -43,7 +44,9 @@ def disks_on(storage, cluster):
 
 def replicated_to(node, cluster):
     for vmid, entry in cluster.fs.vmlist.items():
-        targets = {job.target for job in jobs(cluster).values() if job.guest == vmid} - {entry.node}
+        # A job that a recovery holds copies nothing, and must stay.
+        working = [job for job in jobs(cluster).values() if job.guest == vmid and not job.disabled]
+        targets = {job.target for job in working} - {entry.node}
         if targets != {node} - {entry.node}:
             yield vmid, f"has jobs to {sorted(targets)}"
         for disk in disks(cluster, vmid):
@@ -56,19 +59,15 @@ def drained(cluster):
         if entry.node == SOURCE and works(cluster, vmid):
             yield vmid, f"runs on {SOURCE}"
         elif entry.node != SOURCE and not works(cluster, vmid):
-            yield vmid, "is off"
-
-
-def in_service(node, cluster):
-    if not (cluster.nodes[node].up and cluster.nodes[node].member):
-        yield node, "is not in the cluster"
-    elif cluster.ha.status.node_request.get(node, {}).get("maintenance"):
-        yield node, "is in maintenance mode"
+            yield vmid, OFF
 
 
 def returned(cluster):
-    yield from in_service(SOURCE, cluster)
-    yield from all_on(SOURCE, cluster)
+    yield from all_run(cluster)
+    yield from ((vmid, AWAY) for vmid, entry in cluster.fs.vmlist.items() if entry.node != SOURCE)
+    for name, request in cluster.ha.status.node_request.items():
+        if request.get("maintenance"):
+            yield name, "is in maintenance mode"
 
 
 def applied(vmid, removed, cluster):
@@ -80,9 +79,10 @@ def applied(vmid, removed, cluster):
 
 
 def upgraded(nodes, cluster):
-    yield from all_on(SOURCE, cluster)
+    yield from returned(cluster)
     for name in nodes:
         node = cluster.nodes[name]
-        yield from in_service(name, cluster)
+        if not (node.up and node.member):
+            yield name, "is not in the cluster"
         if node.packages_pending or boot_kernel(node) != node.kernel:
             yield name, "is not upgraded"

@@ -9,7 +9,7 @@ from pve_lab.guests.replication.jobs import jobs
 from pve_lab.ha.config import groups
 from pve_lab.ha.rules import all_rules
 from pve_lab.pve import twice
-from tests.integration.witness.goals import config, disks, works
+from tests.integration.witness.goals import AWAY, OFF, config, disks, works
 
 _GUEST_OPTIONS = ("onboot", "startup", "cpu", "usb0", "protection")
 _HA_DEFAULTS = {"state": "started", "failback": "1", "auto-rebalance": "1"}
@@ -113,12 +113,31 @@ class Judge:
 
     :ivar recovered: the guests whose last data ``recover_node`` has promised to keep.
     :ivar owner_stopped: the guests that a person has asked to shut down.
+    :ivar owner_moved: those that a person has asked to migrate.
     """
 
     world: object
     before: dict
     recovered: set = field(default_factory=set)
     owner_stopped: set = field(default_factory=set)
+    owner_moved: set = field(default_factory=set)
+
+    def untrue_claims(self, missing, at_start, left=()):
+        """Yield what is untrue of exit status 0.
+
+        :param missing: what the command has not reached. :param at_start: what was missing when it began.
+        :param left: the guests of which its result says that they stay away.
+        """
+        texts = (text for _time, _node, _daemon, text in self.world.cluster.ha.journal)
+        by_ha = {int(found[1]) for text in texts if (found := re.match(r"recover service '\w+:(\d+)", text))}
+        excused = {(vmid, AWAY) for vmid in {*left, *by_ha, *self.recovered, *self.owner_moved}}
+        excused |= {(vmid, OFF) for vmid in self.owner_stopped}
+        were_off = {claim for claim in missing & at_start - excused if claim[1] == OFF}
+        if were_off:
+            plain = self.world.without_the_collection().cluster
+            excused |= {claim for claim in were_off if not works(plain, claim[0])}
+        for subject, text in sorted(missing - excused, key=str):
+            yield Harm("untrue", subject, f"it exits with 0, but {subject} {text}")
 
     def verdict(self, status, *, unattended=False):
         """Return the harm that is ours, now that the cluster is at rest.

@@ -35,7 +35,7 @@ class Trial:
         self.world = World(scene.cluster)
         self.lab, self.cluster = self.world.lab, self.world.cluster
         self.judge = Judge(self.world, settings(self.cluster))
-        self.moments = self.moment = self.fault = self.victim = None
+        self.controller = self.moments = self.moment = self.fault = self.victim = None
         self.row, self.ends = f"{scene.name}/undisturbed/none", [NOBODY]
         self.harms, self.story = [], []
         self.deadline = float("inf")
@@ -145,12 +145,14 @@ class Trial:
 
     def _strike(self):
         fault = self.fault
-        self.was_missing = set(self.scene.goal(self.cluster))
+        self.was_missing = self._missing()
         self.victim = fault.victim(self.moment) if fault.deed else ""
         self.say(f"FAULT {fault.name} {self.victim}")
         self.world.do(World.write_data)
         if fault.deed is World.shut_guest_down and goals.works(self.cluster, self.victim):
             self.judge.owner_stopped.add(self.victim)
+        if fault.deed is World.migrate:
+            self.judge.owner_moved.add(self.victim)
         if fault.deed:
             self.world.do(fault.deed, self.victim)
         self.deadline = self.lab.now + (0 if fault.kills else PATIENCE)
@@ -163,8 +165,9 @@ class Trial:
         self.say(f"$ {name}")
         if self.fault is not None:
             self.deadline = self.lab.now + PATIENCE
+        self.controller = Controller(self.world, self.say, take_over)
         try:
-            run(Controller(self.world, self.say, take_over))
+            run(self.controller)
         except Failed as failure:
             self.say(f"[failed] {failure}")
             if self.fault is None:
@@ -176,15 +179,14 @@ class Trial:
             return True
         return False
 
-    def _require_goal(self, missing):
-        for subject, text in missing:
-            if not (subject in self.judge.owner_stopped and text == "is off"):
-                self.harms.append(Harm("untrue", subject, f"it exits with 0, but {subject} {text}"))
+    def _missing(self):
+        return set(self.scene.goal(self.cluster))
 
     def _repeat(self):
+        at_start = self._missing()
         done = self._command(self.scene.name, self.scene.run)
         if done:
-            self._require_goal(self.scene.goal(self.cluster))
+            self.harms += self.judge.untrue_claims(self._missing(), at_start, self.controller.left)
         return done
 
     def _abandon(self):
@@ -212,9 +214,9 @@ class Trial:
         done = self._command(self.scene.name, self.scene.run, take_over=False)
         self.moments = None
         if done:
-            missing = set(self.scene.goal(self.cluster))
             # No run can know of a fault that comes after its work is done.
-            self._require_goal(sorted(missing & self.was_missing if self.fault else missing, key=str))
+            missing = self._missing() & self.was_missing if self.fault else self._missing()
+            self.harms += self.judge.untrue_claims(missing, set(), self.controller.left if self.fault else ())
         end = NOBODY
         if self.fault is not None:
             # Work that has ended well is neither repeated nor abandoned, so these rows are one.
@@ -253,6 +255,7 @@ class Trial:
     def _await_nodes(self):
         if not self.world.is_whole():
             self.lab.advance(OUTAGE)
+        if not self.world.is_whole():
             self.say("the nodes are repaired")
             self.world.do(World.write_data)
             self.world.do(World.repair)
