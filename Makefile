@@ -33,7 +33,8 @@ help:  ## list the targets
 	@echo "make bench     run the benchmarks and write build/bench.json   SECTIONS='drain upgrade'"
 	@echo "make mutants   change each guard of an irreversible step, and expect a test to fail   FILES=recovery"
 	@echo "make docs      build the documentation as HTML in build/docs"
-	@echo "make lint | unit   run a part of make test"
+	@echo "make lint      run the linters, types and house rules"
+	@echo "make unit      run the tests of make test"
 	@echo "make lint-ansible | integration | real | zfs | sanity | molecule | package   run a part of make test-rest"
 	@echo "make picture   record the picture of the README from the demo (5 minutes)"
 	@echo "make format    format the code and fix what ruff can fix"
@@ -62,10 +63,10 @@ mutants:
 	$(ENTER) mutants python -m tests.unit.mutants $(FILES)
 
 test:
-	$(ENTER) dev python -m tools.check lint unit
+	$(ENTER) dev python -m tools.check lint-quick unit
 
 test-rest:
-	$(ENTER) dev python -m tools.check lint-ansible integration acceptance real zfs sanity molecule package
+	$(ENTER) dev python -m tools.check lint-rest lint-ansible integration acceptance real zfs sanity molecule package
 
 test-all:
 	$(ENTER) dev python -m tools.check
@@ -77,7 +78,10 @@ oldest:
 matrix:
 	@SANITY=yes sh tools/matrix.sh $(PAIRS)
 
-lint unit lint-ansible integration real zfs sanity molecule package:
+lint:
+	$(ENTER) dev python -m tools.check lint-quick lint-rest
+
+unit lint-ansible integration real zfs sanity molecule package:
 	$(ENTER) dev python -m tools.check $@
 
 format:

@@ -14,7 +14,9 @@ import hypothesis
 import pytest
 from xdist.scheduler import LoadFileScheduling
 
+from tests.helpers.sampling import left_out
 from tools.area import CHECKOUT, COLLECTIONS, QUICK
+from tools.sample import seed
 from tools.tree import sync
 
 sync()
@@ -30,6 +32,10 @@ hypothesis.settings.register_profile("house", deadline=None, derandomize="CI" in
 hypothesis.settings.load_profile("house")
 
 
+def pytest_report_header() -> list[str]:
+    return [f"SAMPLE={seed()}"] if seed() else []
+
+
 @pytest.fixture(autouse=True)
 def _own_state_folder(tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch) -> None:
     """Journals and notes of a test reach neither the next one nor the user's home."""
@@ -37,11 +43,16 @@ def _own_state_folder(tmp_path_factory: pytest.TempPathFactory, monkeypatch: pyt
 
 
 @pytest.hookimpl(tryfirst=True)
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     for item in items:
-        is_unit_test = item.nodeid.startswith(("tests/unit/", "tests/lab/"))
-        if is_unit_test and not item.get_closest_marker("many_cases"):
+        # The tests of compat resume whole runs of earlier releases.
+        is_quick = item.nodeid.startswith("tests/unit/") and not item.nodeid.startswith("tests/unit/compat/")
+        if is_quick and not item.get_closest_marker("many_cases"):
             item.add_marker("main_path")
+    if seed():
+        dropped = left_out(items)
+        config.hook.pytest_deselected(items=list(dropped))
+        items[:] = [item for item in items if item not in dropped]
     # Upgrades take longest. Started last, one of them would keep the other workers waiting.
     items.sort(key=lambda item: "upgrade" not in item.nodeid.partition("::")[0])
 

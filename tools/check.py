@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Run the checks and tests of the project, one heading and one duration a step: ``python -m tools.check [PART...]``.
 
-``make test`` is the parts ``lint`` and ``unit``; without a part, all are run. A failed step does not stop the others;
-the exit code is 1 when any failed. A step that cannot run on this machine says why, and fails in CI.
+``make test`` is the parts ``lint-quick`` and ``unit``; without a part, all are run. A failed step does not stop the
+others; the exit code is 1 when any failed. A step that cannot run on this machine says why, and fails in CI.
 Long steps that leave a processor idle come last, side by side.
 """
 
@@ -31,14 +31,14 @@ from tools.area import AREA, CACHE, CHECKOUT, COLLECTIONS, HOME, QUICK, TREE, lo
 from tools.leftovers import end_processes
 from tools.openzfs.build import why_not as zfs_why_not
 from tools.rulebook import why_not as rulebooks_why_not
+from tools.sample import sample, seed
 from tools.tree import sync
 
 PACKAGE = "ansible_collections.pve.mobility"
 LANES = 3
 _MESSAGE_LENGTH = 2000
 REPORTS = AREA / "reports"
-WITHOUT_LONG = bool(os.environ.get("WITHOUT_LONG"))
-"""Leave out the tests that are marked ``long``, and the slowest sanity test."""
+"""Has a JUnit report of each run of pytest, and the seconds of each step in ``steps.tsv``."""
 HUNG = 4 * 3600
 """Seconds after which a step is taken for hung. A busy machine must not reach them."""
 
@@ -79,6 +79,8 @@ def main(arguments: list[str]) -> int:
     # Of everything that the steps have started: on a busy machine the only measure of how much they do.
     used = resource.getrusage(resource.RUSAGE_CHILDREN)
     took = f"{time.monotonic() - started:.0f} s, {used.ru_utime + used.ru_stime:.0f} s of processor time"
+    if seed():
+        print(f"\nSlow tests ran in a sample. Repeat it with SAMPLE={seed()}")
     print(f"\n{len(outcomes)} steps in {took}: ", end="")
     print(f"these failed: {', '.join(failed)}" if failed else "all good")
     return 1 if failed else 0
@@ -130,6 +132,9 @@ def _tidy() -> None:
 
 def _told(step: Step, code: int, seconds: float) -> bool:
     print(f"{'ok' if code == 0 else 'FAILED'}: {step.title} ({seconds:.1f} s)", flush=True)
+    REPORTS.mkdir(parents=True, exist_ok=True)
+    with (REPORTS / "steps.tsv").open("a", encoding="utf-8") as durations:
+        print(f"{seconds:.1f}\t{step.title}", file=durations)
     return code == 0
 
 
@@ -174,11 +179,10 @@ def _call(step: Step, output: IO[bytes] | None = None) -> int:
             print(f"{step.title} left a process behind, which was ended: {command}")
 
 
-def _lint() -> Iterator[Step]:
+def _lint_quick() -> Iterator[Step]:
     yield Step("ruff check", ("ruff", "check", "--quiet", "."))
     yield Step("ruff format", ("ruff", "format", "--check", "--quiet", "."))
     yield Step("yamllint", ("yamllint", "--strict", "."))
-    yield Step("reuse: every file says its licence", ("reuse", "lint", "--lines"), environment=_in_tree())
     yield Step("antsibull-changelog", ("antsibull-changelog", "lint"), environment=_in_tree())
     yield Step(
         "mypy: plugins and the event source",
@@ -195,10 +199,14 @@ def _lint() -> Iterator[Step]:
         environment={"MYPYPATH": str(COLLECTIONS), "MYPY_CACHE_DIR": str(CACHE / "mypy-plugins")},
         beside=20,
     )
+    yield replace(_pytest("house rules", "lint"), beside=15)
+
+
+def _lint_rest() -> Iterator[Step]:
+    yield Step("reuse: every file says its licence", ("reuse", "lint", "--lines"), environment=_in_tree())
     yield Step(
         "mypy: lab and tools", ("mypy", "--config-file", "pyproject.toml", "-p", "tools", "-p", "pve_lab"), beside=15
     )
-    yield replace(_pytest("house rules", "lint"), beside=15)
 
 
 def _lint_ansible() -> Iterator[Step]:
@@ -215,21 +223,28 @@ def _lint_ansible() -> Iterator[Step]:
 
 
 def _unit() -> Iterator[Step]:
-    yield _spread("unit tests, and the main path of each feature", "main_path")
+    # Each worker collects all files that it is given.
+    files = [
+        str(file.relative_to(CHECKOUT))
+        for file in sorted((CHECKOUT / "tests/integration").rglob("test_*.py"))
+        if "mark.main_path" in file.read_text(encoding="utf-8")
+    ]
+    chosen = ("-m", "main_path", "tests/unit", *files)
+    yield _spread("unit tests, and the main path of each feature", "unit", chosen, workers=2)
 
 
 def _integration() -> Iterator[Step]:
-    marks = "not main_path and not long" if WITHOUT_LONG else "not main_path"
-    yield _spread("all other tests against the lab, and tiny benchmarks", marks)
-
-
-def _spread(title: str, marks: str) -> Step:
-    """Run tests of all folders that have no step of their own. conftest.py marks and orders them."""
     others = (f"--ignore=tests/{name}" for name in ("acceptance", "lint", "system"))
-    # Tests wait for labs as much as they compute.
-    spread = ("--numprocesses", "4", "--dist", "loadfile", "--no-loadscope-reorder")
-    report = ("--durations", "15", f"--junitxml={REPORTS}/{marks}.xml")
-    return Step(title, (sys.executable, "-m", "pytest", "-q", "-m", marks, *spread, *report, *others), folder=CHECKOUT)
+    chosen = ("-m", "not main_path", *others)
+    # These tests wait for labs as much as they compute.
+    yield _spread("all other tests against the lab, and tiny benchmarks", "integration", chosen, workers=4)
+
+
+def _spread(title: str, name: str, chosen: Sequence[str], *, workers: int) -> Step:
+    """Run tests of the folders that have no step of their own. conftest.py marks and orders them."""
+    spread = ("--numprocesses", str(workers), "--dist", "loadfile", "--no-loadscope-reorder")
+    report = ("--durations", "15", f"--junitxml={REPORTS}/{name}.xml")
+    return Step(title, (sys.executable, "-m", "pytest", "-q", *spread, *report, *chosen), folder=CHECKOUT)
 
 
 def _acceptance() -> Iterator[Step]:
@@ -237,9 +252,9 @@ def _acceptance() -> Iterator[Step]:
     # Only make acceptance may choose a genuine cluster.
     on_the_lab = {"ACCEPTANCE_INVENTORY": "", "ACCEPTANCE_COLLECTIONS": "", "ACCEPTANCE_WITHOUT_ZFS": ""}
     yield replace(step, environment=on_the_lab, beside=450)
-    moves = (sys.executable, "-m", "pytest", "-q", "tests/acceptance/test_moves.py", "-k", "not role")
+    moves = _pytest("a move and a drain on a lab without ZFS", "acceptance/test_moves.py", "-k", "not role")
     without_zfs = on_the_lab | {"ACCEPTANCE_WITHOUT_ZFS": "yes"}
-    yield Step("a move and a drain on a lab without ZFS", moves, folder=CHECKOUT, environment=without_zfs, beside=40)
+    yield replace(moves, environment=without_zfs, beside=40)
 
 
 def _real() -> Iterator[Step]:
@@ -247,9 +262,8 @@ def _real() -> Iterator[Step]:
 
 
 def _pytest(title: str, folder: str, *options: str) -> Step:
-    chosen = ("-m", "not long") if WITHOUT_LONG else ()
-    report = f"--junitxml={REPORTS}/{Path(folder).name}.xml"
-    command = (sys.executable, "-m", "pytest", "-q", f"tests/{folder}", report, *chosen, *options)
+    report = f"--junitxml={REPORTS}/{Path(folder).stem}.xml"
+    command = (sys.executable, "-m", "pytest", "-q", f"tests/{folder}", report, *options)
     return Step(title, command, folder=CHECKOUT)
 
 
@@ -263,7 +277,7 @@ def _sanity() -> Iterator[Step]:
     # They are not in the archive, and ruff checks them.
     others = ("--exclude", "lab/", "--exclude", "tests/", "--exclude", "tools/")
     # For each file, it compiles all that the file imports again. validate-modules also imports each module.
-    skipped = ("--skip-test", "import") if WITHOUT_LONG else ()
+    skipped = ("--skip-test", "import") if seed() else ()
     yield Step(
         "ansible-test sanity",
         ("ansible-test", "sanity", "--venv", "--python", version, "--color", "no", *others, *skipped),
@@ -274,8 +288,8 @@ def _sanity() -> Iterator[Step]:
 
 
 def _molecule() -> Iterator[Step]:
-    for file in sorted((CHECKOUT / "extensions" / "molecule").glob("*/molecule.yml")):
-        name = file.parent.name
+    names = sorted(file.parent.name for file in (CHECKOUT / "extensions" / "molecule").glob("*/molecule.yml"))
+    for name in sample(names, 2, always=["rolling_upgrade"]):
         yield Step(
             f"molecule: {name}",
             (sys.executable, str(CHECKOUT / "tests/helpers/fast_start/beside.py"), "molecule", "test", "-s", name),
@@ -296,8 +310,9 @@ def _package() -> Iterator[Step]:
 
 
 _STEPS: dict[str, Callable[[], Iterator[Step]]] = {
-    "lint": _lint,
+    "lint-quick": _lint_quick,
     "unit": _unit,
+    "lint-rest": _lint_rest,
     "lint-ansible": _lint_ansible,
     "integration": _integration,
     "acceptance": _acceptance,

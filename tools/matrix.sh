@@ -16,9 +16,9 @@ while [ $# -ge 2 ]; do
     shift 2
     if python=$(PYTHON='' sh tools/python.sh "$version" 2>/dev/null); then
         printf '\n── Python %s, %s\n' "$version" "$profile"
-        PYTHON=$python sh tools/enter.sh "$profile" sh -c '
+        REPORT=$version-$profile.xml PYTHON=$python sh tools/enter.sh "$profile" sh -c '
             ansible --version | sed -n 1p
-            python -m pytest -q --numprocesses 2 --dist loadfile $TESTS || exit 1
+            python -m pytest -q --numprocesses 2 --dist loadfile --junitxml="build/reports/$REPORT" $TESTS || exit 1
             [ -z "$SANITY" ] || python -m tools.check sanity' ||
             failed="$failed Python $version with $profile,"
     else

@@ -2,6 +2,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """A sample can be repeated, and no row is left out for good."""
 
+from types import SimpleNamespace
+
+from tests.helpers.sampling import left_out
 from tools import sample as sampling
 from tools.sample import sample
 
@@ -33,3 +36,29 @@ def test_without_git_the_plugins_choose(monkeypatch, tmp_path):
     assert sampling.seed_of_checkout() == first
     (tmp_path / "plugins/one.py").write_text("2")
     assert sampling.seed_of_checkout() != first
+
+
+class Item:
+    """What the sample reads of a test."""
+
+    def __init__(self, nodeid, *markers):
+        self.nodeid, self.name = nodeid, nodeid.partition("::")[2]
+        self.get_closest_marker = markers.__contains__
+        self.function = lambda: None
+        self._fixtureinfo = SimpleNamespace(name2fixturedefs={})
+
+
+def test_each_sample_has_the_marked_tests_and_one_of_each_real_program(monkeypatch):
+    sweep = [Item(f"tests/integration/drain/test_a.py::test_seeds[{seed}]") for seed in range(8)]
+    long = Item("tests/system/zfs/test_b.py::test_slow", "long")
+    certain = [
+        Item("tests/integration/drain/test_a.py::test_seeds[77]", "always", "long"),
+        Item("tests/integration/drain/test_a.py::test_seeds[78]", "main_path"),
+        Item("tests/system/programs/test_c.py::test_the_only_one"),
+        *(Item(f"tests/unit/test_d.py::test_seeds[{seed}]") for seed in range(30)),
+    ]
+    for commit in range(10):
+        monkeypatch.setenv("SAMPLE", str(commit))
+        dropped = left_out([*sweep, long, *certain])
+        assert dropped - set(sweep) == {long}
+        assert len(dropped.intersection(sweep)) == 6

@@ -98,6 +98,7 @@ def test_nothing_moves_if_the_installation_would_fail(lab, root, upgrade):
     assert lab.writes() == []
 
 
+@pytest.mark.always
 def test_a_user_with_sudo_upgrades_the_node(lab, root, upgrade):
     login = root.allow_sudo()
     upgrade("pve2 does not run commands (Missing sudo password)", **login | {"ansible_become_password": ""})

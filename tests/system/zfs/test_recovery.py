@@ -14,7 +14,7 @@ DISK = {"storage": "tank", "size": "4M", "used": "1M"}
 DISKS = ("tank/vm-100-disk-0", "tank/vm-100-disk-1")
 
 
-@pytest.mark.long
+@pytest.mark.always
 def test_a_node_dies_between_two_disks_and_returns(real_pools):
     guest = {"node": "pve1", "agent": 1, "disks": {"scsi0": DISK, "scsi1": DISK}, "replicate": copies(pve2="10m")}
     lab = alive({100: guest}, storages=STORAGES)

@@ -26,7 +26,7 @@ def repair(lab, vmid, **options):
     return succeeds(lab, "replication_job", features=["replication"], guest=str(vmid), repair=True, **options)
 
 
-@pytest.mark.long
+@pytest.mark.always
 def test_only_the_blocking_volume_is_set_aside_and_it_reserves_no_space(real_pools):
     lab = cluster({100: guest(DISK, DISK)}, thick=True)
     zfs = real_pools(lab)

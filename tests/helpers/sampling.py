@@ -1,0 +1,81 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Which of the collected tests run if ``SAMPLE`` is set. Unit tests and the tests of the lab always do."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from math import ceil
+
+import pytest
+
+from tools.sample import sample
+
+WHOLE = (
+    # What holds back harmful steps, and what keeps secrets.
+    "tests/integration/guards/",
+    "tests/integration/api/test_secrets.py",
+    # They choose their own rows.
+    "tests/integration/chaos/",
+    "tests/integration/witness/",
+    # Its last test needs all others.
+    "tests/system/programs/shells/",
+    "tests/system/package/test_alone.py",
+)
+SHARES = {
+    "acceptance": 1 / 3,  # of its files
+    "programs": 1 / 3,  # of each file in tests/system
+    "playbooks": 1 / 5,  # of the tests in each file that start a lab as a server
+    "table": 1 / 4,  # of the rows of each long table
+}
+LONG_TABLE = 20
+LONG_SWEEP = 3
+"""A sweep is a table of numbers, such as seeds."""
+_STARTS_A_SERVER = {"running_lab", "Reader", "play"}
+
+
+def left_out(items: list[pytest.Item]) -> set[pytest.Item]:
+    """Return the tests that are not in the sample. At least one of each group runs."""
+    rows = Counter(_function(item) for item in items)
+    groups = defaultdict(lambda: defaultdict(list))
+    dropped = set()
+    for item in items:
+        if item.get_closest_marker("always") or item.get_closest_marker("main_path"):
+            continue
+        if item.get_closest_marker("long"):
+            dropped.add(item)
+        elif place := _place(item, rows[_function(item)]):
+            kind, group, lot = place
+            groups[kind, group][lot].append(item)
+    for (kind, _group), lots in groups.items():
+        for lot in lots.keys() - sample(lots, ceil(len(lots) * SHARES[kind])):
+            dropped.update(lots[lot])
+    return dropped
+
+
+def _place(item: pytest.Item, rows: int) -> tuple[str, str, str] | None:
+    """Return the kind of a test's group, the group, and the lot that it draws with. None if it always runs."""
+    file = item.nodeid.partition("::")[0]
+    if file.startswith(WHOLE):
+        return None
+    if file.startswith("tests/acceptance/"):
+        return "acceptance", "", file
+    if not file.startswith(("tests/integration/", "tests/system/")):
+        return None
+    fixtures = [definitions[-1] for definitions in item._fixtureinfo.name2fixturedefs.values()]
+    if rows == 1 and any(fixture.scope == "module" for fixture in fixtures):
+        # It may need what an earlier test has done to their lab.
+        return None
+    if file.startswith("tests/system/"):
+        return "programs", file, item.nodeid
+    functions = [item.function, *(fixture.func for fixture in fixtures)]
+    if any(_STARTS_A_SERVER.intersection(function.__code__.co_names) for function in functions):
+        return "playbooks", file, item.nodeid
+    is_sweep = item.name.partition("[")[2].removesuffix("]").isdigit()
+    if rows > (LONG_SWEEP if is_sweep else LONG_TABLE):
+        return "table", _function(item), item.nodeid
+    return None
+
+
+def _function(item: pytest.Item) -> str:
+    return item.nodeid.partition("[")[0]
