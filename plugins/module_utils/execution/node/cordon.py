@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from functools import partial
 
 from ...api.errors import Blocked
@@ -12,7 +13,7 @@ from ...api.session import Session
 from ...api.task_list import (
     cluster_tasks,
 )
-from ...checks.nodes import STOP_ALL, cordoned_finding, shutting_down_finding
+from ...checks.nodes import STOP_ALL, STOPPING, cordoned_finding, shutting_down_finding
 from ...model.records.record import cordoned_nodes
 from ...work.record import Records
 from ..locate import find_node, read_resources
@@ -41,12 +42,12 @@ def require_in_service(session: Session, node: str) -> None:
         raise Blocked(f"{node} is in HA maintenance mode. Choose another node, or end the maintenance.")
 
 
-def require_not_stopping(session: Session, node: str) -> None:
-    """Refuse a target node that is stopping all its guests.
+def require_not_stopping(session: Session, node: str, remedy: str = STOPPING.remedy) -> None:
+    """Refuse a node that is stopping all its guests.
 
     :raises Blocked: the node is being shut down. Nothing is raised if that cannot be read.
     """
     listed = cluster_tasks(partial(get_or_none, session, fresh=TASKS_FRESH_S))
     if listed.on_node(node).of_type(STOP_ALL).running():
-        finding = shutting_down_finding(node)
+        finding = replace(shutting_down_finding(node), remedy=remedy)
         raise Blocked(f"{finding.message} ({finding.id}); {finding.remedy}.", findings=[finding.as_dict()])
