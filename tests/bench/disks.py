@@ -1,9 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What moving a disk costs, whether interruptions lose anything, and how near emptying a storage comes to its floor.
-
-The lab runs in the same process: what counts is its virtual time, and what it holds at the end.
-"""
+"""What moving a disk costs, and how near emptying a storage comes to its floor."""
 
 from __future__ import annotations
 
@@ -13,11 +10,9 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.storage imp
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.request import DiskRequest
 from ansible_collections.pve.mobility.plugins.module_utils.planning.storage.storage_drain import DrainOptions
 from tests.helpers.client import Lab
-from tests.helpers.disk_kill import broken_off, run
+from tests.helpers.disk_kill import run
 from tests.helpers.inprocess import LabSession, reading
 
-MUST_BE_ZERO = ("move_disk_lost_volumes", "move_disk_copied_twice")
-KILLS = 200
 DISKS = 300
 NODES = 6
 PARALLEL = 8
@@ -26,7 +21,7 @@ LIMIT = 51_200
 
 
 def measure(tiny: bool = False) -> dict[str, float]:
-    return _requests() | _lost(2 if tiny else KILLS) | _drain(4 if tiny else DISKS)
+    return _requests() | _drain(4 if tiny else DISKS)
 
 
 def _cluster(guests: dict[int, dict[str, Any]], nodes: int = 1) -> dict[str, Any]:
@@ -60,16 +55,6 @@ def _requests() -> dict[str, float]:
     again = LabSession(lab)
     run(again, request)
     return {"move_disk_requests": moved, "move_disk_polls": polls, "move_disk_noop_requests": again.sent}
-
-
-def _lost(kills: int) -> dict[str, float]:
-    """Volumes lost when the process is killed at random points."""
-    outcomes = [broken_off(seed) for seed in range(kills)]
-    return {
-        "move_disk_lost_volumes": sum(outcome.lost for outcome in outcomes),
-        "move_disk_copied_twice": sum(outcome.twice for outcome in outcomes),
-        "move_disk_kills": sum(outcome.killed for outcome in outcomes),
-    }
 
 
 def _drain(disks: int) -> dict[str, float]:

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""How long a drain takes on the lab's links, against what no drain could beat, and what comes of killing it."""
+"""How long a drain takes on the lab's links, against what no drain could beat."""
 
 from __future__ import annotations
 
@@ -18,7 +18,6 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.reque
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.plan import ParallelLimits
 from pve_lab.sim.network import Transfer
 from tests.helpers.client import Lab
-from tests.helpers.drain_kill import broken_off
 from tests.helpers.inprocess import LabSession, reading
 
 SIZES = {10: 8, 30: 8, 100: 4, 300: 2}
@@ -26,8 +25,6 @@ SIZES = {10: 8, 30: 8, 100: 4, 300: 2}
 NODES = 6
 NODE, OTHER = "pve1", "pve2"
 MOVES = ("qmigrate", "vzmigrate")
-KILLS = 100
-MUST_BE_ZERO = ("drain_kill_lost", "drain_kill_rerun_failed")
 
 
 def cluster(guests: int, seed: int = 1) -> dict[str, Any]:
@@ -176,7 +173,7 @@ def measure(tiny: bool = False) -> dict[str, float]:
         figures[f"drain_seconds_{size}"] = round(mean(seconds), 1)
         figures[f"drain_bound_seconds_{size}"] = round(mean(bounds), 1)
         figures[f"drain_makespan_ratio_{size}_without_ha"] = round(without_ha(size), 3)
-    return figures | killed(2 if tiny else KILLS)
+    return figures
 
 
 def without_ha(size: int) -> float:
@@ -185,15 +182,3 @@ def without_ha(size: int) -> float:
     for row in description["guests"].values():
         row.pop("ha", None)
     return drained(description)[0] / at_least(description)
-
-
-def killed(kills: int) -> dict[str, float]:
-    """The controller dies at random moments, and the drain is run again."""
-    outcomes = [broken_off(seed) for seed in range(kills)]
-    return {
-        "drain_kill_runs": sum(outcome.killed for outcome in outcomes),
-        "drain_kill_lost": sum(outcome.lost for outcome in outcomes),
-        "drain_kill_needless_moves": sum(outcome.twice for outcome in outcomes),
-        "drain_kill_elsewhere": sum(outcome.elsewhere for outcome in outcomes),
-        "drain_kill_rerun_failed": sum(bool(outcome.broken) for outcome in outcomes),
-    }

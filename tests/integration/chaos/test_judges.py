@@ -12,7 +12,7 @@ from unittest.mock import Mock
 import pytest
 
 from ansible_collections.pve.mobility.plugins.modules import drain, migrate
-from tests.helpers import by_token, disk_kill, drain_kill, drift_case, drill_kill, truth
+from tests.helpers import by_token, drift_case, drill_kill, truth
 from tests.helpers.client import Lab
 from tests.helpers.clusters import cluster
 from tests.helpers.harness import running_lab
@@ -75,19 +75,6 @@ def test_a_drain_that_moves_nothing_is_found(monkeypatch: pytest.MonkeyPatch) ->
     monkeypatch.setattr(drain, "drain", lambda *_given, **_named: {"changed": True, "empty": True})
     assert "stuck" in dict(next(newcomer.visit(0)).wrong)
     assert "wrongly_empty" in Controllers(0).run().bad
-
-
-def test_a_drain_that_is_not_resumed_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
-    drain_kill.whole()
-    monkeypatch.setattr(drain_kill, "drain", Mock())
-    assert drain_kill.broken_off(0).elsewhere
-
-
-def test_a_disk_that_has_lost_data_is_found() -> None:
-    lab = Lab.from_dict(cluster())
-    before = disk_kill._disks(lab, 102)
-    lab.cluster.storages.find("tank:vm-102-disk-0", "pve1").used //= 2
-    assert disk_kill._lost(lab, 102, before) == 1
 
 
 def test_a_guest_that_a_drill_leaves_behind_is_found(monkeypatch: pytest.MonkeyPatch) -> None:

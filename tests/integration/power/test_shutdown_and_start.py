@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Each guest that is shut down gets its time, and comes back. ``power/test_fault_sweep.py`` has the faults."""
+"""Each guest that is shut down gets its time, and comes back. The witness has the faults."""
 
 import pytest
 

@@ -20,10 +20,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.storage imp
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.request import DiskRequest
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from tests.helpers.client import Lab
-from tests.helpers.disk_kill import SCENARIO, broken_off, run
+from tests.helpers.disk_kill import SCENARIO, run
 from tests.helpers.inprocess import Killed, LabSession, together
-
-KILLS = 200
 
 
 @pytest.fixture
@@ -55,25 +53,6 @@ def disk(lab: Lab, key: str, vmid: int = 101) -> str:
 
 def content(lab: Lab, storage: str, vmid: int = 101) -> set[str]:
     return {row["volid"] for row in lab.get(f"/nodes/pve1/storage/{storage}/content", {"vmid": vmid})}
-
-
-def test_killed_at_random_points_nothing_is_lost_or_copied_twice() -> None:
-    outcomes = {seed: broken_off(seed) for seed in range(KILLS)}
-    assert {seed: outcome for seed, outcome in outcomes.items() if outcome.lost} == {}
-    assert {seed: outcome for seed, outcome in outcomes.items() if outcome.twice} == {}
-    assert {seed: outcome for seed, outcome in outcomes.items() if outcome.broken} == {}
-    assert sum(outcome.killed for outcome in outcomes.values()) == KILLS, "every run was really broken off"
-
-
-def test_killed_workers_are_no_loss_either() -> None:
-    lost, failed = 0, 0
-    for seed in range(40):
-        outcome = broken_off(seed, kill_worker=True)
-        lost += outcome.lost
-        failed += outcome.worker_killed
-        assert outcome.broken == "", seed
-    assert lost == 0
-    assert failed > 0, "some workers were really killed"
 
 
 @pytest.mark.parametrize("release", ["9.1", "9.2"])

@@ -7,7 +7,7 @@ from pve_lab.guests.replication.jobs import jobs
 from pve_lab.pve.upgrade import boot_kernel
 
 SOURCE, TARGET = "pve1", "pve2"
-OFF, AWAY = "is off", "is not at home"
+OFF, AWAY, MISPLACED = "is off", "is not at home", "is not where the file wants it"
 
 
 def works(cluster, vmid):
@@ -73,7 +73,7 @@ def returned(cluster):
 def applied(vmid, removed, cluster):
     yield from all_run(cluster)
     if cluster.guest(vmid).node != TARGET:
-        yield vmid, f"is on {cluster.guest(vmid).node}"
+        yield vmid, MISPLACED
     if removed in cluster.storages.definitions():
         yield removed, "is still defined"
 
@@ -84,5 +84,5 @@ def upgraded(nodes, cluster):
         node = cluster.nodes[name]
         if not (node.up and node.member):
             yield name, "is not in the cluster"
-        if node.packages_pending or boot_kernel(node) != node.kernel:
-            yield name, "is not upgraded"
+        if node.packages_pending or boot_kernel(node) != node.kernel or node.boot_time < cluster.engine.epoch:
+            yield name, "is not upgraded and rebooted"

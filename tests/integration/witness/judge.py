@@ -3,13 +3,14 @@
 """The judge. It reads the lab and the result of ``status``, and imports nothing from the collection."""
 
 import re
+from collections import Counter
 from dataclasses import dataclass, field
 
 from pve_lab.guests.replication.jobs import jobs
 from pve_lab.ha.config import groups
 from pve_lab.ha.rules import all_rules
 from pve_lab.pve import twice
-from tests.integration.witness.goals import AWAY, OFF, config, disks, works
+from tests.integration.witness.goals import AWAY, MISPLACED, OFF, config, disks, works
 
 _GUEST_OPTIONS = ("onboot", "startup", "cpu", "usb0", "protection")
 _HA_DEFAULTS = {"state": "started", "failback": "1", "auto-rebalance": "1"}
@@ -90,6 +91,19 @@ def ignored_guests(cluster):
             yield Harm("unprotected", vmid, f"HA still ignores {vmid} after the work was abandoned")
 
 
+def needless_moves(cluster, since):
+    """Yield the guests that have left one node twice, or have had more disks moved than they have."""
+    for name in cluster.nodes:
+        done = [
+            task for task in cluster.tasks.of_node(name) if task.starttime >= int(since) and task.exitstatus == "OK"
+        ]
+        for vmid in cluster.fs.vmlist:
+            counts = Counter(task.type for task in done if task.id == str(vmid))
+            migrations, disk_moves = counts["qmigrate"] + counts["vzmigrate"], counts["qmmove"] + counts["move_volume"]
+            if migrations > 1 or disk_moves > len(disks(cluster, vmid)):
+                yield Harm("again", vmid, f"{vmid} was moved from {name} more often than needed")
+
+
 def is_named(harm, status):
     """Return whether ``status`` names a harm. Nothing makes up for a second copy or for lost data."""
     left = status.get("left_behind", ())
@@ -132,6 +146,8 @@ class Judge:
         by_ha = {int(found[1]) for text in texts if (found := re.match(r"recover service '\w+:(\d+)", text))}
         excused = {(vmid, AWAY) for vmid in {*left, *by_ha, *self.recovered, *self.owner_moved}}
         excused |= {(vmid, OFF) for vmid in self.owner_stopped}
+        # What unfinished work has moved is no drift.
+        excused |= {(vmid, MISPLACED) for vmid in self.recovered}
         were_off = {claim for claim in missing & at_start - excused if claim[1] == OFF}
         if were_off:
             plain = self.world.without_the_collection().cluster

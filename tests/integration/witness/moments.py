@@ -29,6 +29,7 @@ class Moment:
     """:ivar guest: the one that the run has dealt with last. :ivar target: where it has sent a guest last.
 
     :ivar news: the write, or all that has changed since the last moment. It is empty for the first moment of its kind.
+    :ivar write: the path of the request, or the pattern of the command.
     """
 
     name: str
@@ -36,6 +37,7 @@ class Moment:
     guest: int
     target: str
     news: str
+    write: str = ""
 
 
 class Moments:
@@ -52,7 +54,7 @@ class Moments:
         """Return the moment of a write, or None for one that is like an earlier one, or changes nothing."""
         if method == "SH":
             kinds = [kind for kind, pattern in _COMMANDS.items() if re.search(pattern, path)]
-            return self._moment(f"sh:{kinds[0]}", WRITE) if kinds else None
+            return self._moment(f"sh:{kinds[0]}", WRITE, write=_COMMANDS[kinds[0]]) if kinds else None
         if path.startswith("/pools"):
             return self._of_record(method, params)
         if method == "GET" or path.endswith("/monitor") or "/agent" in path:
@@ -62,7 +64,7 @@ class Moments:
             self._target = target
         words = [word for word in path.split("/")[1:] if word not in ("cluster", "nodes", "qemu", "lxc", "status")]
         words = ["task" if word.startswith("UPID") else word for word in words if word != "resources"]
-        return self._moment(f"{method.lower()}:{'.'.join(words)}", WRITE)
+        return self._moment(f"{method.lower()}:{'.'.join(words)}", WRITE, write=path)
 
     def _of_record(self, method, params):
         """A lock surrounds each write of a record, and most of these only renew its lease."""
@@ -100,11 +102,12 @@ class Moments:
             words += [f"{sid.partition(':')[2]}.frozen"] if service.state == "freeze" else []
         return words
 
-    def _moment(self, name, kind, news=""):
+    def _moment(self, name, kind, news="", write=""):
         guests = [int(word) for word in re.findall(r"\b\d{3}\b", name) if int(word) in self._cluster.fs.vmlist]
         self._guest = guests[0] if guests else self._guest
         self._counts[name] += 1
         number = self._counts[name]
         name = name if number == 1 else f"{name}~{number}"
         self._counts[kind] += 1
-        return Moment(name, kind, self._guest, self._target, (news or name) if self._counts[kind] > 1 else "")
+        news = (news or name) if self._counts[kind] > 1 else ""
+        return Moment(name, kind, self._guest, self._target, news, write)

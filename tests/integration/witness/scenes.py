@@ -56,7 +56,7 @@ class Scene:
     """One command on one cluster. ``run``, ``abandon`` and ``prepare`` get a ``Controller``.
 
     :ivar goal: gets the cluster, and yields what the command has not reached.
-    :ivar only: the faults of a scene that repeats others on a larger or older cluster.
+    :ivar faults, ends: the only ones of a scene that repeats others on a larger or older cluster.
     """
 
     name: str
@@ -65,7 +65,8 @@ class Scene:
     goal: Callable
     abandon: Callable | None = None
     prepare: Callable | None = None
-    only: tuple = ()
+    faults: tuple = ()
+    ends: tuple = ()
 
     @property
     def command(self):
@@ -101,9 +102,10 @@ def moving(name, *vmids, **options):
     return Scene(name, cluster(*vmids), run, partial(goals.all_on, TARGET))
 
 
-def moving_disks(name, vmid, **options):
+def moving_disks(name, vmid, second_disk, **options):
     run = module("move_disk", guest=vmid, disk=["all"], storage="san", delete=True, **options)
-    return Scene(name, cluster(vmid), run, partial(goals.disks_on, "san"))
+    guest = GUESTS[vmid] | {"disks": second_disk}
+    return Scene(name, cluster(vmid) | {"guests": {vmid: guest}}, run, partial(goals.disks_on, "san"))
 
 
 def draining(kind, drain, *vmids):
@@ -116,9 +118,9 @@ def draining(kind, drain, *vmids):
     )
 
 
-def upgrading(name, layout, only=(), **variables):
+def upgrading(name, layout, faults=(), ends=(), **variables):
     goal = partial(goals.upgraded, variables.get("nodes", layout["nodes"]))
-    return Scene(name, layout, upgrade(**variables), goal, upgrade(state="abandoned"), only=only)
+    return Scene(name, layout, upgrade(**variables), goal, upgrade(state="abandoned"), faults=faults, ends=ends)
 
 
 DRAIN = module("drain", node=SOURCE, pinned="auto")
@@ -129,8 +131,8 @@ WANTED = {
 SCENES = (
     moving("migrate-live", PLAIN, HA_VM),
     moving("migrate-restart", STAYS, HA_CONTAINER, mode="restart"),
-    moving_disks("move_disk-live", HA_VM),
-    moving_disks("move_disk-off", HA_CONTAINER, allow_stop=True),
+    moving_disks("move_disk-live", HA_VM, {"scsi1": "nas:2G"}),
+    moving_disks("move_disk-off", HA_CONTAINER, {"mp0": "nas:2G"}, allow_stop=True),
     Scene(
         "replication_job",
         cluster(PLAIN),
@@ -155,5 +157,5 @@ SCENES = (
     upgrading("upgrade-stay", cluster(STAYS, HA_STAYS), nodes=[SOURCE]),
     upgrading("upgrade-move", cluster(PREFERS, CONTAINER), nodes=[SOURCE]),
     upgrading("upgrade-8.4", cluster(PREFERS, release=8.4, upgrade=None), ("dies",), nodes=[SOURCE], restart_only=True),
-    upgrading("upgrade-readme", cluster(*GUESTS), ("dies",)),
+    upgrading("upgrade-readme", cluster(*GUESTS), ("dies",), ("nobody",)),
 )

@@ -17,7 +17,7 @@ from tests.integration.witness import goals
 from tests.integration.witness.branches import branch, leave
 from tests.integration.witness.controller import Controller, Failed, module_code
 from tests.integration.witness.faults import ABANDON, NOBODY, RECOVER, REPEAT, rows_at
-from tests.integration.witness.judge import Harm, Judge, ignored_guests, settings
+from tests.integration.witness.judge import Harm, Judge, ignored_guests, needless_moves, settings
 from tests.integration.witness.moments import WRITE, Moments
 from tests.integration.witness.world import PERSON, World
 
@@ -38,7 +38,7 @@ class Trial:
         self.controller = self.moments = self.moment = self.fault = self.victim = None
         self.row, self.ends = f"{scene.name}/undisturbed/none", [NOBODY]
         self.harms, self.story = [], []
-        self.deadline = float("inf")
+        self.began, self.deadline = 0.0, float("inf")
         self.was_missing = set()
         self._request, self._run, self._sleep = self.lab.request, LabHost.run, LabClock.sleep
 
@@ -102,22 +102,25 @@ class Trial:
     def _write(self, method, path, params, node, send):
         undisturbed = self.fault is None
         moment = self.moments and self.moments.of_write(method, path, params)
-        strikes = self._branches_at(moment, method != "SH")
+        strikes = self._branches_at(moment)
         if strikes and self.fault.answer:
             self.cluster.faults.add({"match": {"method": method}, "effect": self.fault.answer, "count": 1})
-        if undisturbed and not (strikes and self.fault.name == "refused"):
+        is_spoiled = strikes and self.fault.spoils
+        if is_spoiled:
+            self._strike()
+        if undisturbed and not (is_spoiled and self.fault.answer):
             self.world.note_step(method, path, params, node)
         try:
             return send()
         finally:
-            if strikes:
+            if strikes and not is_spoiled:
                 self._strike()
-            elif moment and moment.kind == WRITE:
+            elif self.moments and moment and moment.kind == WRITE:
                 self.moments.after_write()
 
     def _on_wait(self, clock, seconds):
         self._require_life()
-        if self.moments and self._branches_at(self.moments.of_wait(), False):
+        if self.moments and self._branches_at(self.moments.of_wait()):
             self._strike()
         self._sleep(clock, seconds)
 
@@ -125,7 +128,7 @@ class Trial:
         if self.lab.now >= self.deadline:
             raise Killed
 
-    def _branches_at(self, moment, is_request):
+    def _branches_at(self, moment):
         """Return whether this process is now the one of a fault."""
         if moment is None:
             return False
@@ -133,9 +136,8 @@ class Trial:
         choices = []
         for fault, ends in rows_at(self.scene, moment):
             prefix = f"{self.scene.name}/{moment.name}/{fault.name}"
-            if is_request or not fault.answer:
-                ends = [end for end in ends if self.wanted(f"{prefix}/{end}")]
-                choices += [(prefix, fault, ends)] if ends else []
+            ends = [end for end in ends if self.wanted(f"{prefix}/{end}")]
+            choices += [(prefix, fault, ends)] if ends else []
         choice = branch(choices)
         if choice is None:
             return False
@@ -149,7 +151,7 @@ class Trial:
         self.victim = fault.victim(self.moment) if fault.deed else ""
         self.say(f"FAULT {fault.name} {self.victim}")
         self.world.do(World.write_data)
-        if fault.deed is World.shut_guest_down and goals.works(self.cluster, self.victim):
+        if fault.deed is World.shut_guest_down and self._runs_or_starts(self.victim):
             self.judge.owner_stopped.add(self.victim)
         if fault.deed is World.migrate:
             self.judge.owner_moved.add(self.victim)
@@ -157,6 +159,11 @@ class Trial:
             self.world.do(fault.deed, self.victim)
         self.deadline = self.lab.now + (0 if fault.kills else PATIENCE)
         self._require_life()
+
+    def _runs_or_starts(self, vmid):
+        starts = (task for task in self.cluster.tasks.running() if task.type.endswith("start"))
+        by_ha = (resource.vmid for resource in self.cluster.ha.resources().values() if resource.state == "started")
+        return goals.works(self.cluster, vmid) or vmid in by_ha or any(task.id == str(vmid) for task in starts)
 
     # ------------------------------------------------------------ commands
 
@@ -210,7 +217,7 @@ class Trial:
         if self.scene.prepare:
             self._command("the preparation", self.scene.prepare, take_over=False)
             self.lab.advance(OUTAGE)
-        self.moments = Moments(self.cluster)
+        self.moments, self.began = Moments(self.cluster), self.cluster.engine.now
         done = self._command(self.scene.name, self.scene.run, take_over=False)
         self.moments = None
         if done:
@@ -229,6 +236,7 @@ class Trial:
     def _end(self, end):
         finish = {REPEAT: self._repeat, ABANDON: self._abandon}.get(end.removeprefix(RECOVER))
         self.lab.advance(SOON)
+        self.world.do(World.mend_steps)
         if end.startswith(RECOVER):
             self._recover()
         done = finish is None
@@ -239,7 +247,12 @@ class Trial:
             self._recover_node(state="returned")
         if not done:
             self.lab.advance(OUTAGE)
-            finish()
+            done = finish()
+        # After these faults the cluster is healthy, so nothing can excuse work that does not end, or is done twice.
+        if finish is not None and not self.fault.deed:
+            self.harms += [] if done else [Harm("unfinished", None, f"the end '{end}' fails twice")]
+            # A step that has failed may send a guest back.
+            self.harms += [] if self.fault.spoils else needless_moves(self.cluster, self.began)
         self.lab.advance(SETTLE)
 
     def _recover(self):

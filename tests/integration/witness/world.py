@@ -5,6 +5,7 @@
 import copy
 import re
 from contextlib import suppress
+from dataclasses import replace
 
 from pve_lab.control import execute
 from pve_lab.ha.shutdown import shut_down
@@ -14,6 +15,8 @@ from tests.integration.witness.goals import SOURCE, disks, works
 WARM_UP = 240
 PERSON = "root-ticket"
 """The collection has a token, so tasks tell who has started them."""
+_BREAKS = {"fail": "it broke"}
+_TASKS = {"qmmigrate": "qmigrate", "qmmove_disk": "qmmove", "vzmove_volume": "move_volume"}
 _PLAIN_REQUEST = re.compile(
     r"(POST|DELETE) .*/(migrate|relocate|move_disk|move_volume|schedule_now|replication(/[\d-]+)?)"
     r"|PUT /nodes/\w+/maintenance"
@@ -65,7 +68,7 @@ class World:
         busy = {task.id for task in self.cluster.tasks.running()}
         for vmid, entry in self.cluster.fs.vmlist.items():
             for disk in disks(self.cluster, vmid) if works(self.cluster, vmid) and str(vmid) not in busy else ():
-                mark = f"[{vmid} on {entry.node} at {self.lab.now:.0f} s]"
+                mark = f"[{vmid} {disk.key} on {entry.node} at {self.lab.now:.0f} s]"
                 volume = self.cluster.storages.find(disk.volid, entry.node)
                 volume.data += mark
                 volume.dirty += 2**20
@@ -113,6 +116,35 @@ class World:
     def shut_guest_down(self, vmid):
         entry = self.cluster.guest(vmid)
         self.ask("POST", f"/nodes/{entry.node}/{entry.type}/{vmid}/status/shutdown")
+
+    def _add_fault(self, effect=_BREAKS, count=1, **match):
+        self.cluster.faults.add({**match, "effect": effect, "count": count})
+
+    def fail_command(self, pattern):
+        self._add_fault(shell=pattern)
+
+    def fail_task(self, path, effect=_BREAKS):
+        """Let the task fail that a request for this path starts."""
+        kind, vmid, *_status, action = path.split("/")[3:]
+        usual = ("qm" if kind == "qemu" else "vz") + action
+        self._add_fault(effect, task=_TASKS.get(usual, usual), vmid=int(vmid))
+
+    def kill_task(self, path):
+        self.fail_task(path, "kill")
+
+    def fail_starts(self, vmid):
+        """As often as HA tries it."""
+        self._add_fault(count=4, task="qmstart" if self.cluster.guest(vmid).type == "qemu" else "vzstart", vmid=vmid)
+
+    def prolong_shutdown(self, vmid):
+        """Beyond the time that a command gives it."""
+        self.cluster.traits[vmid] = replace(self.cluster.trait(vmid), shutdown_seconds=250.0)
+
+    def drop_ha_command(self, vmid):
+        self.cluster.faults.add({"ha": "drop", "sid": self.cluster.ha.sid(self.cluster.guest(vmid)), "count": 1})
+
+    def mend_steps(self):
+        self.cluster.faults.clear()
 
     def repair(self):
         """Give all nodes power, network and corosync again."""

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Whatever fails, each guest runs afterwards, or the run has failed and names it with a command that works."""
+"""A guest that its owner shuts down stays off, whichever command has had it off before."""
 
 from unittest import mock
 
@@ -11,35 +11,16 @@ from tests.helpers.client import Lab
 from tests.helpers.inprocess import Killed
 from tests.helpers.wire import connected, scratch
 from tests.integration.advice import works
-from tests.integration.power.power_sweep import (
+from tests.integration.power.ways import (
     CLUSTER,
     DRAIN,
     VMID,
     WAYS,
     Screen,
-    Trial,
     interrupted_after_the_start,
+    lab_for,
     module,
-    sweep,
 )
-
-
-@pytest.mark.parametrize(
-    ("kind", "ha"),
-    [
-        pytest.param("vm", True, id="vm-ha"),
-        pytest.param("ct", False, id="ct-plain"),
-        pytest.param("vm", False, id="vm-plain", marks=pytest.mark.long),
-        pytest.param("ct", True, id="ct-ha", marks=pytest.mark.long),
-    ],
-)
-@pytest.mark.parametrize("way", WAYS)
-@pytest.mark.parametrize("with_record", [False, pytest.param(True, marks=pytest.mark.long)], ids=["guests", "record"])
-def test_no_fault_leaves_a_guest_off_in_silence(with_record, way, kind, ha):
-    wrong, tried = sweep(way, kind, ha, with_record)
-    assert not wrong, "\n".join(wrong)
-    assert tried >= 8
-
 
 ENDS = {
     "migrate": [None],
@@ -74,7 +55,7 @@ def test_a_guest_that_its_owner_has_shut_down_stays_off(way, state, kind, ha):
 @pytest.mark.parametrize("kind", ["vm", "ct"])
 @pytest.mark.parametrize("way", WAYS)
 def test_a_guest_that_its_owner_is_shutting_down_stays_off(way, kind, ha):
-    lab = Trial(WAYS[way], kind, ha, settings={"shutdown": "55s"}).lab
+    lab = lab_for(way, kind, ha, shutdown="55s")
     lab.advance(300)
     lab.post(f"/nodes/pve1/{lab.cluster.guest(VMID).type}/{VMID}/status/shutdown")
     lab.advance(2)
@@ -85,7 +66,7 @@ def test_a_guest_that_its_owner_is_shutting_down_stays_off(way, kind, ha):
 
 
 def test_a_move_that_is_finished_in_spite_of_no_wait_can_be_followed():
-    lab = Trial(WAYS["move_disk"], "ct", ha=False).lab
+    lab = lab_for("move_disk", "ct", ha=False)
     options = {"guest": str(VMID), "disk": "all", "storage": "san", "allow_stop": True, "wait": False}
     with scratch():
         handle = succeeds(lab, "move_disk", **options)["follow"]

@@ -1,0 +1,18 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Each command meets each fault at each moment: how many rows of that table are wrong."""
+
+from __future__ import annotations
+
+from tests.integration.witness.scenes import SCENES
+from tests.integration.witness.trial import Trial, names_of
+
+MUST_BE_ZERO = ("witness_wrong",)
+
+
+def measure(tiny: bool = False) -> dict[str, float]:
+    results: dict[str, list[str]] = {}
+    for scene in SCENES[:1] if tiny else SCENES:
+        names = set(names_of(scene)[: 2 if tiny else None])
+        results |= Trial(scene, names.__contains__).play()
+    return {"witness_rows": len(results), "witness_wrong": sum(map(bool, results.values()))}
