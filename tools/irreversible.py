@@ -109,7 +109,7 @@ STEPS = {
         places=(
             "execution/node/restart.py:restart_node restart",
             "execution/node/restart.py:COMMAND restart",
-            "execution/power/reboot.py:reboot_script restart",
+            "execution/power/reboot.py:_reboot restart",
         ),
     ),
     "install": Step(
@@ -327,14 +327,15 @@ HARMLESS = {
     "A setting that the diff shows or the record keeps, so that it can be set again": (
         "execution/datacenter/cluster_options.py:_write delete=",
         "execution/drift/ha_placement.py:_write_ha_rule delete=",
-        "execution/executor/ha_rules.py:switch_rule delete=",
+        "execution/loans/ha_rules.py:switch_rule delete=",
         "execution/offsite/jobs.py:_commands destroy",
         "execution/remote/backup_jobs.py:end_exclusion delete=",
         "execution/remote/belongings.py:_leave_ha DELETE",
         "execution/remote/belongings.py:_leave_pool delete=",
         "execution/replication/policy.py:create_rules DELETE",
         "execution/replication/writes.py:_send delete=",
-        "execution/upgrade/settings.py:_parameters delete= unlock",
+        "planning/loans/kinds.py:option_parameters delete= unlock",
+        "execution/loans/failback.py:switch_failback delete=",
         "execution/packages/major.py:switch rm",
     ),
     "A run of a replication job that would follow anyway": (

@@ -78,10 +78,11 @@ SPARED = {
     ),
     "It reads, or removes a setting, a task or a record": (
         "api/tasks.py:cancel",
-        "execution/upgrade/settings.py:_parameters",
+        "planning/loans/kinds.py:option_parameters",
+        "execution/loans/failback.py:switch_failback",
         "execution/datacenter/cluster_options.py:_write",
         "execution/drift/ha_placement.py:_write_ha_rule",
-        "execution/executor/ha_rules.py:switch_rule",
+        "execution/loans/ha_rules.py:switch_rule",
         "execution/move/prepare.py:_read_precondition",
         "execution/recovery/ha.py:_end_tasks",
         "execution/remote/backup_jobs.py:end_exclusion",

@@ -111,8 +111,6 @@ execution/move/request.py:
   ha-manager set --state ignored: reports/test_advice_guests::test_an_option_that_ha_would_drop
 execution/move/verdict.py:
   qm|pct …: reports/test_advice_guests::test_a_move_whose_source_died_after_the_handover
-execution/executor/ha_rules.py:
-  ha-manager rules set --delete: reports/test_advice_nodes::test_a_rule_that_an_abandoned_drain_leaves_disabled
 execution/executor/maintenance.py:
   ha-manager crm-command arm-ha: reports/test_advice_nodes::test_ha_that_is_disarmed
   ha-manager crm-command node-maintenance: sent
@@ -151,6 +149,8 @@ execution/offsite/restore_guest.py:
   zfs rename: offsite/test_offsite_restore::test_an_old_replica_is_kept_and_the_remedy_works
   zfs set: reports/test_advice_offsite_and_remote::test_a_restored_disk_that_stayed_thin
 execution/power/reboot.py:
+  ha-manager set --state started: sent
+  systemctl start: sent
   qm stop: sent
   qm wait --timeout: sent
   qm|pct stop: power/test_shutdown_and_start::test_the_command_for_a_vm_that_ignores_its_button_lets_the_upgrade_go_on
@@ -210,7 +210,6 @@ execution/recovery/retired.py:
   rm: reports/test_advice_nodes::test_all_that_names_a_retired_node
   sed: reports/test_advice_nodes::test_all_that_names_a_retired_node
 execution/recovery/run.py:
-  ha-manager set --state: reports/test_advice_nodes::test_a_guest_that_an_abandoned_recovery_has_taken_from_ha
   pvesr enable: reports/test_advice_data::test_a_job_that_an_abandoned_recovery_leaves_disabled
 execution/recovery/viewpoint.py:
   pvecm status: looks
@@ -245,17 +244,22 @@ execution/upgrade/finish.py:
   dpkg --audit: looks
   ha-manager crm-command node-maintenance: like reports/test_advice_guests::test_a_refused_move[maintenance]
   pveversion -v: looks
-execution/upgrade/ha_stayers.py:
-  ha-manager status: looks
 execution/upgrade/node.py:
   proxmox-boot-tool kernel pin: upgrade/test_major_upgrade_refusals::test_the_kernel_that_has_booted_is_pinned_as_advised
-execution/upgrade/service.py:
+execution/upgrade/readiness.py:
+  ha-manager crm-command node-maintenance: like reports/test_advice_nodes::test_a_node_that_is_in_maintenance_mode
+planning/loans/kinds.py:
   ceph osd unset: reports/test_advice_nodes::test_noout_that_is_left_set
   ceph osd unset-group: upgrade/test_existing_faults::test_noout_that_cannot_be_cleared_is_named
   ha-manager crm-command node-maintenance: reports/test_advice_nodes::test_all_that_an_abandoned_upgrade_still_holds
-  ha-manager set --state: upgrade/test_ha_guests_that_stay::test_giving_up_fails_until_the_printed_commands_have_given_it_back
-execution/upgrade/settings.py:
+  ha-manager rules set --delete: reports/test_advice_nodes::test_a_rule_that_an_abandoned_drain_leaves_disabled
+  ha-manager set --state: reports/test_advice_nodes::test_a_guest_that_an_abandoned_recovery_has_taken_from_ha
+  ha-manager status: looks
+  pvesh set --crs: upgrade/test_ha_guests_that_stay::test_status_names_what_stays_borrowed_until_its_commands_have_run
+  pvesr enable: like reports/test_advice_data::test_a_job_that_an_abandoned_recovery_leaves_disabled
   qm|pct set: reports/test_advice_nodes::test_all_that_an_abandoned_upgrade_still_holds
+execution/recovery/parked.py:
+  ha-manager status: looks
 execution/upgrade/node_health.py:
   apt-get install: ../system/programs/test_bootable::test_the_advice_builds_the_modules_of_the_next_kernel
   dkms autoinstall: ../system/programs/test_bootable::test_the_advice_builds_the_modules_of_the_next_kernel

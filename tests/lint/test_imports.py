@@ -227,7 +227,7 @@ def test_no_folders_import_each_other_in_a_circle() -> None:
 ROWS = (
     "drift upgrade",
     "drain storage recovery remote imports offsite failover",
-    "executor",
+    "executor loans",
     "move replication datacenter",
     "power",
     "guest",

@@ -12,7 +12,14 @@ from ..common.ignoring import ignoring
 from ..model.cluster.condition import guest_status
 from ..model.cluster.resources import Guest
 from ..model.guests.guest_config import GuestConfig, parse_guest_config
-from ..model.ha.ha_config import HaRule, parse_groups_as_rules, parse_ha_resource, parse_ha_rule
+from ..model.ha.ha_config import (
+    HaResource,
+    HaRule,
+    may_be_groups,
+    parse_groups_as_rules,
+    parse_ha_resource,
+    parse_ha_rule,
+)
 from ..model.ha.manager import HaStatus, parse_ha_status
 from ..model.moves.disk_move import StoredVolume, parse_stored_volume
 from ..model.replication.jobs import ReplicationJob, parse_replication_job
@@ -55,13 +62,20 @@ def ha_manager(session: Session, fresh: float = 0.0) -> HaStatus:
     return parse_ha_status(session.get("/cluster/ha/status/manager_status", fresh=fresh))
 
 
+def ha_resources(session: Session) -> list[HaResource]:
+    return [parse_ha_resource(row) for row in session.get("/cluster/ha/resources") or ()]
+
+
 def ha_rules(session: Session) -> tuple[HaRule, ...]:
-    """Return the HA rules; on 8.4, which has groups instead, the rules that those stand for."""
+    """Return the HA rules, or those that groups stand for. Groups are in force until the last node has left 8.4."""
+    rules: tuple[HaRule, ...] = ()
     with ignoring(NotImplementedByRelease):
-        return tuple(parse_ha_rule(row) for row in session.get("/cluster/ha/rules") or ())
-    resources = [parse_ha_resource(row) for row in session.get("/cluster/ha/resources") or ()]
+        rules = tuple(parse_ha_rule(row) for row in session.get("/cluster/ha/rules") or ())
+        if not may_be_groups(rules):
+            return rules
+    resources = ha_resources(session)
     if not any(resource.group for resource in resources):
-        return ()
+        return rules
     return parse_groups_as_rules(session.get("/cluster/ha/groups") or (), resources)
 
 

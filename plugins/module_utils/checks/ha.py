@@ -247,7 +247,6 @@ def _check_node_affinity(move: MoveFacts, rule: HaRule) -> Iterator[Finding]:
     kind = "group" if rule.group else "rule"
     nodes = ", ".join(sorted(rule.nodes, key=natural_sort_key))
     allowed = (target in rule.nodes) is rule.positive
-    resource = move.state.ha_resource(guest.sid)
     if not allowed and (rule.strict or not rule.positive):
         is_at_rest = _ha_state(move) in _AT_REST
         effect = f"keeps {guest.sid} on {nodes}" if rule.positive else f"bars {guest.sid} from {nodes}"
@@ -263,7 +262,7 @@ def _check_node_affinity(move: MoveFacts, rule: HaRule) -> Iterator[Finding]:
     elif (
         rule.positive
         and rule.nodes.get(target, -1) < max(rule.nodes.values(), default=-1)
-        and (resource is None or resource.failback)
+        and (move.state.ha_resource(guest.sid) is None or move.state.fails_back(guest.sid))
     ):
         yield PREFERRED.found(
             f"HA {kind} {rule.id} prefers other nodes for {guest.sid} ({nodes}): unless failback is disabled, the HA"

@@ -34,22 +34,27 @@ from ..model.guests.placement import WantedRule
 from ..model.records.left_behind import DATASET, FAILBACK, LIST_DATASETS, kept_datasets, recorded_leftovers
 from ..model.records.notes import NoteKind, note_kind
 from ..model.records.record import (
+    BALANCER_OFF,
     BOOT_OPTIONS,
     DETACHED,
     EMPTIED,
+    FAILBACK_OFF,
     FORMAT,
     FROM_HA,
     HELD,
+    MAINTENANCE_MODE,
+    NOOUT,
     REMINDER,
     RESTORED,
     RULE_DISABLED,
     RecordedGuest,
     WorkRecord,
     format_utc,
+    merge_recorded_guests,
     printable_line,
     summarize_unfinished_work,
 )
-from ..model.records.recovery import AWAITED, RecoveryPhase, local_disks
+from ..model.records.recovery import AWAITED, RecoveryPhase, dead_node_remedy, local_disks
 from ..model.state import ClusterState
 from ..model.verdicts import pending_undo
 from ..work.record import Records
@@ -62,11 +67,13 @@ from .guest.down_note import not_working
 from .guest.left_down import killed_by_moves, paused_by_moves, paused_for_unknown_reasons
 from .guest.unsure_note import still_unsure
 from .imports.live_lock import LOCK_KIND
+from .loans.note import noted_findings
 from .locate import read_resources
 from .move.safeguards import filter_known_safeguards
 from .node.host import HostOf
 from .power.debts import debt_in, debts_of_failed_migrations, left_off, stopped_by_owners
 from .power.owed import noted_guests
+from .power.recorded import left_off_by_migrations
 from .rights import read_rights
 from .snapshot.collect import SnapshotParts, collect_snapshot
 from .snapshot.offsite import offsite_places_with_moves
@@ -85,14 +92,16 @@ _PLAYBOOKS = {
 }
 _FLAGS = {
     EMPTIED: "Other drains avoid: {}",
-    "maintenance": "In HA maintenance mode: {}",
+    MAINTENANCE_MODE: "In HA maintenance mode: {}",
     RULE_DISABLED: "HA rules that are disabled until their guests have migrated: {}",
-    "noout": "Ceph's noout is set for: {}",
+    NOOUT: "Ceph's noout is set for: {}",
     "onboot": "Start at boot is turned off for: {}",
     HELD: "Disabled replication jobs: {}",
     AWAITED: "Replication jobs that have not made their new copy: {}",
     FROM_HA: "Ignored by HA, with the state that they get again: {}",
     BOOT_OPTIONS: "Start at boot or its order is changed for: {}",
+    FAILBACK_OFF: "Failback is off for: {}",
+    BALANCER_OFF: "Turned off in the datacenter option crs: {}",
     DETACHED: "Taken out of HA and replication: {}",
 }
 _DRAIN_VARIABLES = {
@@ -113,7 +122,7 @@ def run(session: Session, host_of: HostOf | None = None, rules: Sequence[WantedR
     :param host_of: the function that gives the shell of a node, to see whether kept datasets still exist.
     :param rules: the placement rules, to name the guests that are not at home.
     """
-    records = Records(session)
+    records = Records(session, needs_quorum=False)
     stored, resources = records.all(), read_resources(session)
     confirmed = [record for record in stored if note_kind(record) is not NoteKind.GUESTS_UNSURE]
     reviewed = review_all(session, [left_elsewhere(record, resources) for record in confirmed], resources)
@@ -122,17 +131,21 @@ def run(session: Session, host_of: HostOf | None = None, rules: Sequence[WantedR
     found = [record for record in everything if record.kind not in (LOCK_KIND, REMINDER)]
     guests = {guest.vmid: guest for guest in resources.guests}
     left = _left_behind_findings(session, everything, resources, host_of)
+    left += noted_findings(records, stored)
     if len(confirmed) < len(stored):
         left += still_unsure(stored, resources, records.now())
     # Journals are found by the cluster's name. A user who may not read it cannot have drained a node.
     with ignoring(PermissionDenied):
         found += unrecorded_drains(session, found)
     left += _away_from_home_findings([*found, *everything], resources, rules)
+    # Other work could bring guests back over the data that a recovery keeps.
+    found.sort(key=lambda record: record.kind != "recovery")
     work = [_work_row(records, _with_step_for_node_state(record, resources), guests) for record in found]
     if (comment := records.pools.read().get(OLD_UPGRADE_POOL)) is not None:
         step = f"an older version of pve.mobility has noted: {printable_line(comment)}"
         work.append(_work_row(records, WorkRecord("upgrade", step=step), guests) | {"state": "unknown"})
-    lines = [line for row in work for line in _describe_work(row)]
+    lines = list(_dead_nodes_first(found, resources))
+    lines += [line for row in work for line in _describe_work(row)]
     lines += notes
     lines += [text for record in everything for text in describe_changes(session, record, resources).values()]
     lines += owed_lines(everything, resources.guests)
@@ -140,12 +153,23 @@ def run(session: Session, host_of: HostOf | None = None, rules: Sequence[WantedR
     may_read = read_rights(session).may(f"{RECORDS}/record", "Pool.Audit")
     if not may_read:
         lines.append(f"The work of other controllers is unknown: that needs Pool.Audit on {RECORDS}.")
-    complete = may_read and not records.were_overwritten()
+    complete = may_read and not records.were_overwritten() and records.pools.is_current
     lines = lines or ["No work is in progress."]
     if left:
         lines += ["Left to deal with:", *(f"  {item.with_remedy}" for item in left)]
     rows = [item.as_dict() for item in left]
     return {"changed": False, "work": work, "left_behind": rows, "complete": complete, "lines": lines}
+
+
+def _dead_nodes_first(records: Sequence[WorkRecord], resources: Resources) -> Iterator[str]:
+    """Yield a line for each node that work has left with guests, and that is offline without a recovery."""
+    recovered = {record.subject for record in records if record.kind == "recovery"}
+    concerned = {name for record in records for name in (*record.cordoned, *(debt.node for debt in record.stopped))}
+    for node in resources.nodes:
+        guests = [guest.label for guest in resources.guests if guest.node == node.name and not guest.template]
+        if guests and node.status == "offline" and node.name in concerned - recovered:
+            listed = format_short_list(guests, LISTED)
+            yield f"{node.name} is offline, with {listed}. Unless it is rebooting, first {dead_node_remedy(node.name)}."
 
 
 def _with_step_for_node_state(record: WorkRecord, resources: Resources) -> WorkRecord:
@@ -278,7 +302,7 @@ def _left_down_findings(session: Session, records: Sequence[WorkRecord], resourc
     owed = {item.vmid for record in records if record.kind != REMINDER for item in record.stopped}
     guests = [guest for guest in resources.guests if guest.vmid not in owed]
     paused = paused_by_moves(session, resources, guests)
-    store = Records(session)
+    store = Records(session, needs_quorum=False)
     noted = [(resources.guest(entry.vmid), debt_in(note, entry)) for note, entry in noted_guests(records)]
     off = left_off(store, [*debts_of_failed_migrations(session, resources, guests), *noted])
     unsure = [guest for guest in paused_for_unknown_reasons(resources, guests) if guest not in paused]
@@ -309,6 +333,11 @@ def _work_row(records: Records, record: WorkRecord, guests: Mapping[int, Guest])
         state = "interrupted"
     else:
         state = "waiting"
+    off = [item for item in record.owed_starts if item.vmid not in settled]
+    if not running:
+        # A restart migration only records that its guest ran.
+        between = (RecordedGuest(guest.vmid, guest.node) for guest in left_off_by_migrations(records, record, record))
+        off = list(merge_recorded_guests(off, between))
     away = [
         item for item in record.away if item.vmid not in guests or guests[item.vmid].node not in (item.node, item.home)
     ]
@@ -323,7 +352,7 @@ def _work_row(records: Records, record: WorkRecord, guests: Mapping[int, Guest])
         "step": record.problem or record.step or "starting",
         "cordoned": list(record.cordoned),
         "away": [describe(item) for item in away],
-        "stopped": [describe(item) for item in record.owed_starts if item.vmid not in settled],
+        "stopped": [describe(item) for item in off],
         "flags": serialize(record.flags),
         "safeguards": filter_known_safeguards(safeguards_of(record)),
         "command": _resume_command(record, running),

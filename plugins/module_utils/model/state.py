@@ -26,7 +26,7 @@ from .cluster.unknown import Unknown
 from .cluster.votes import Votes
 from .guests.backup import BackupJob
 from .guests.guest_config import GuestConfig
-from .ha.ha_config import HaResource, HaRule
+from .ha.ha_config import HaResource, HaRule, fails_back
 from .ha.manager import HaStatus
 from .network.interfaces import VNet, Zone
 from .records.left_behind import LeftBehind
@@ -325,6 +325,10 @@ class ClusterState:
     def with_least_memory(self, sizes: Mapping[int, int]) -> ClusterState:
         """Return the state in which no guest counts for less than its bytes in ``sizes``."""
         return replace(self, guests=with_least_memory(self.guests, sizes))
+
+    def fails_back(self, sid: str) -> bool:
+        """Return whether HA brings a resource back to the nodes that its rule prefers."""
+        return fails_back(self.ha_resource(sid), self.rules_of(sid))
 
     def replicas_of(self, guest: Guest) -> frozenset[str]:
         """Return the other nodes to which a guest is replicated, except by jobs that are being removed."""

@@ -57,10 +57,14 @@ class Records:
 
     :param place: where new records are kept, ``cluster`` or ``file``.
     :param folder: the folder for record files, instead of the state folder.
+    :param needs_quorum: whether reading fails if no API host has a quorum. Only work that has to go on without one
+        takes what a host saw last.
     :ivar is_chosen: whether the user has named the place.
     """
 
-    def __init__(self, session: Session, *, place: str | None = None, folder: Path | None = None) -> None:
+    def __init__(
+        self, session: Session, *, place: str | None = None, folder: Path | None = None, needs_quorum: bool = True
+    ) -> None:
         self.session = session
         chosen = place or os.environ.get(PLACE_VARIABLE)
         self.place = chosen or "cluster"
@@ -69,6 +73,7 @@ class Records:
         if self.place not in ("cluster", "file"):
             raise Invalid(f"record ({PLACE_VARIABLE}) must be cluster or file, not {self.place!r}.")
         self.pools = PoolStore(session)
+        self.pools.needs_quorum = needs_quorum
         folders = dict.fromkeys((folder or state_folder(), state_folder()))
         self._files = [FileStore(session, path / "records") for path in folders]
         self._stores: list[PoolStore | FileStore] = [self.pools, *self._files]
@@ -108,6 +113,11 @@ class Records:
                 " unfinished then is unknown: state=abandoned of its playbook lists what to check."
             )
         comments = self.pools.read(fresh=2.0)
+        if not self.pools.is_current:
+            found.append(
+                "No API host that answers has a quorum, so this is only what one of them saw last. Bring back a"
+                " majority of the nodes, or add one of them to api_host."
+            )
         if any(pool.startswith(LOCK_PREFIX) for pool in comments):
             now = self.now()
             found += [

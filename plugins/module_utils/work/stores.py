@@ -21,9 +21,11 @@ from ..api.errors import (
     Locked,
     MaybeSent,
     NodeUnreachable,
+    NoQuorum,
     NotFound,
     TransientError,
 )
+from ..api.quorum import get_with_quorum
 from ..api.session import Session
 from ..common.ignoring import ignoring, log_ignored
 from ..model.records.record import PARENT_COMMENT, PARENT_POOL
@@ -45,11 +47,15 @@ class PoolStore:
 
     :ivar through_eight: whether writes go through a host of Proxmox VE 8, so that no role is changed; see
         :class:`SafeWay`.
+    :ivar needs_quorum: whether reading fails if no API host has a quorum.
+    :ivar is_current: whether the last reading came from a host with a quorum.
     """
 
     def __init__(self, session: Session) -> None:
         self.session, self.hosts = session, ApiHosts(session)
         self.through_eight = False
+        self.needs_quorum = True
+        self.is_current = True
         self._wrote_through: Session | None = None
 
     def writable(self) -> bool:
@@ -75,11 +81,19 @@ class PoolStore:
         """
         if self._wrote_through is not None:
             with ignoring(TransientError):
-                return self._wrote_through.get("/pools", fresh=fresh)
+                return get_with_quorum(self._wrote_through, "/pools", fresh=fresh)
             # By the time that a request has failed, the others have the write.
             self.hosts.avoid(self._wrote_through.host)
             self._wrote_through = None
-        return self.session.get("/pools", fresh=fresh)
+        try:
+            rows = get_with_quorum(self.session, "/pools", fresh=fresh)
+        except NoQuorum:
+            if self.needs_quorum:
+                raise
+            self.is_current = False
+            return self.session.get("/pools")
+        self.is_current = True
+        return rows
 
     def create(self, pool: str, text: str) -> None:
         """Create the pool unless it exists. Only reading shows whose it is."""

@@ -72,7 +72,7 @@ def pending_lines(rows: Iterable[Row]) -> list[str]:
 
 
 def ha_lines(rows: Sequence[Row]) -> Iterator[str]:
-    """Yield when HA kills the guests of these moves and stays, and which of them it does not protect."""
+    """Yield when HA kills the guests of these moves and stays, and how those with a preferred node leave."""
     by_limit = group_by_key((row["killed_after"], guest_label(row)) for row in rows if row.get("killed_after"))
     parts = []
     for limit, labels in sorted(by_limit.items()):
@@ -84,7 +84,7 @@ def ha_lines(rows: Sequence[Row]) -> Iterator[str]:
     if any(row.get("how") == "maintenance" for row in rows):
         yield "In maintenance mode, HA chooses the targets. They may differ from those shown."
     if steered := [guest_label(row) for row in rows if row.get("steered")]:
-        yield f"HA might choose an unfit target, so it ignores these during their drain: {format_short_list(steered)}."
+        yield f"Failback is off while these are away from their preferred node: {format_short_list(steered)}."
 
 
 def guest_label(row: Row) -> str:

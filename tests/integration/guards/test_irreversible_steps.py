@@ -12,7 +12,7 @@ from types import SimpleNamespace
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import MobilityError
-from ansible_collections.pve.mobility.plugins.module_utils.execution.node.quorum import has_quorum
+from ansible_collections.pve.mobility.plugins.module_utils.api.quorum import has_quorum
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.restart import restart_node
 from ansible_collections.pve.mobility.plugins.module_utils.execution.remote.attempt import read_reception
 from ansible_collections.pve.mobility.plugins.module_utils.execution.remote.settle import Settlement

@@ -464,9 +464,9 @@ def test_the_run_waits_for_a_router_that_reboots_with_its_node():
     assert works(lab, 100) and not records(lab)
 
 
-def test_an_ha_managed_vm_that_does_not_shut_down_is_not_killed():
+def test_a_kill_in_the_step_stops_the_upgrade_after_its_node():
     lab = start({100: WITH_DONGLE | {"ha": True, "shutdown": "never"}})
-    booted = lab.cluster.nodes["pve1"].boot_time
-    assert upgrade(lab).kind == "task_failed"
-    assert works(lab, 100) and not was_killed(lab, 100)
-    assert lab.cluster.nodes["pve1"].boot_time == booted
+    booted = lab.cluster.nodes["pve2"].boot_time
+    assert "killed" in upgrade(lab, nodes=["pve1", "pve2"], order=["pve1", "pve2"]).error
+    assert works(lab, 100) and lab.cluster.nodes["pve2"].boot_time == booted
+    assert not upgrade(lab, nodes=["pve1", "pve2"]).error

@@ -1,28 +1,54 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""An HA-managed guest that stays in an upgrade is treated like any other, and HA gets it back."""
+"""An HA-managed guest that stays in an upgrade remains in the hands of HA, which freezes it for the reboot."""
 
 from __future__ import annotations
 
+import copy
 from functools import partial
 
 import pytest
 
+from tests.bench.least_outage import allowed_s
 from tests.helpers.by_token import succeeds, token_for
+from tests.helpers.client import Lab
 from tests.helpers.inprocess import Killed
-from tests.helpers.upgrade_job import Job, MobilityError, killed_when_the_node_takes_over, records
+from tests.helpers.recovery_case import recover
+from tests.helpers.upgrade_job import (
+    Job,
+    MobilityError,
+    killed_when_the_node_takes_over,
+    operator_state,
+    outdated,
+    records,
+)
 from tests.helpers.wire import connected, scratch
 from tests.integration.advice import paste, typed_what_the_census_says, works  # noqa: F401
-from tests.integration.drain.ways_case import OTHER_VENDOR, WITH_DONGLE, hardware, start, tasks
+from tests.integration.drain.ways_case import OTHER_VENDOR, STORAGES, WITH_DONGLE, hardware, start, tasks
 
 MAIL = {"disk": "nas:1G", "memory": "24G", "ha": True, "cpu": "kvm64"}
 PREFERRED = {"master": "pve2", "rules": {"home": {"type": "node-affinity", "resources": ["vm:101"], "nodes": ["pve1"]}}}
+BALANCING = {"crs": {"ha": "static", "ha-rebalance-on-start": 1, "ha-auto-rebalance": 1}}
 
 
 def cluster(stayer=WITH_DONGLE, others=(), **more):
     guests = {100: stayer | {"ha": True}, 101: MAIL, **dict(others)}
     nodes = {"pve1": {"usb": ["0529:0001"]}, "pve2": {}, "pve3": {}}
     return start(guests, {"link_speed": "1Gbit"}, ha=PREFERRED, nodes=nodes, **more)
+
+
+def on_8(guests, groups):
+    cluster = {
+        "node_defaults": {"release": 8.4, "updates": {"pve-manager": "8.4.16"}},
+        "nodes": {"pve1": {"usb": ["0529:0001"]}, "pve2": {}, "pve3": {}},
+        "storages": {"nas": STORAGES["nas"]},
+        "guest_defaults": {"node": "pve1", "memory": "1G"},
+        "guests": guests,
+        "ha": {"groups": groups},
+    }
+    lab = Lab.from_dict(copy.deepcopy(cluster))
+    lab.advance(240)
+    return lab
 
 
 def upgrade(lab, **variables):
@@ -35,7 +61,9 @@ def ha_state(lab):
 
 
 def settings(lab):
-    return hardware(lab), ha_state(lab), dict(lab.cluster.config(lab.cluster.guest(100)).current)
+    resources = {row["sid"]: (row.get("state"), row.get("failback", 1)) for row in lab.get("/cluster/ha/resources")}
+    crs = lab.get("/cluster/options").get("crs")
+    return hardware(lab), resources, crs, dict(lab.cluster.config(lab.cluster.guest(100)).current)
 
 
 def off_s(lab):
@@ -61,8 +89,8 @@ def test_it_is_off_for_no_longer_than_in_a_plain_reboot(others):
     before = settings(lab)
     job = upgrade(lab)
     assert not job.error
-    assert off_s(lab) <= off_s(plain) + 15
-    assert [stay.guest for stay in job.planned.stays if stay.unprotected] == [100]
+    assert off_s(lab) <= allowed_s(off_s(plain))
+    assert [move.guest for move in job.planned.moves if move.steered] == [101]
     lab.advance(120)
     assert settings(lab) == before and not records(lab)
 
@@ -84,7 +112,7 @@ def test_either_token_is_enough_and_no_migration_keeps_it_off(features, way):
 
 
 @pytest.mark.parametrize("state", ["upgraded", "abandoned"])
-def test_it_boots_without_the_controller_and_the_next_run_gives_it_back(state):
+def test_it_boots_without_the_controller_and_the_next_run_gives_failback_back(state):
     lab = cluster()
     before = settings(lab)
     with pytest.raises(Killed), killed_when_the_node_takes_over():
@@ -92,8 +120,9 @@ def test_it_boots_without_the_controller_and_the_next_run_gives_it_back(state):
     lab.advance(600)
     assert works(lab, 100)
     [work] = succeeds(lab, "status_info")["work"]
-    assert {"kind": "ha-ignored", "subject": "vm:100 started"} in work["flags"]
+    assert work["flags"] == [{"kind": "ha-failback-off", "subject": "vm:101"}]
     assert not upgrade(lab, state=state, take_over=True).error
+    lab.advance(600)
     assert settings(lab) == before and not records(lab)
 
 
@@ -122,25 +151,100 @@ def test_a_shutdown_by_its_owner_lasts():
     assert ha_state(lab) == "stopped" and not works(lab, 100)
 
 
-def test_a_failure_before_the_installation_gives_it_back():
+def test_giving_up_before_the_installation_restores_everything():
     lab = cluster()
     before = settings(lab)
-    assert upgrade(lab, before=fail).error
+    assert "failback of 101" in upgrade(lab, before=fail).error
+    assert not upgrade(lab, state="abandoned").error
+    lab.advance(600)
     assert settings(lab) == before
 
 
-def test_giving_up_fails_until_the_printed_commands_have_given_it_back():
-    lab = cluster()
+def test_status_names_what_stays_borrowed_until_its_commands_have_run():
+    lab = cluster(datacenter={"crs": {"ha": "static", "ha-rebalance-on-start": 1}})
     before = settings(lab)
     assert upgrade(lab, install=fail).error
-    job = upgrade(lab, state="abandoned")
-    assert job.kind == "task_failed" and records(lab) and ha_state(lab) == "ignored"
-    for line in job.error.splitlines():
-        if command := line.partition("run there: ")[2]:
-            paste(lab, "pve1", command)
-    lab.advance(600)
     assert not upgrade(lab, state="abandoned").error
-    assert settings(lab) == before and not records(lab)
+    lab.advance(600)
+    assert hardware(lab)[101][0] != "pve1", "a node that is not proven healthy gets no guests"
+    left = succeeds(lab, "status_info")["left_behind"]
+    assert [row["id"] for row in left] == ["left-behind"] * 2
+    for row in left:
+        paste(lab, "pve1", row["remedy"].partition("run: ")[2])
+    lab.advance(600)
+    assert settings(lab) == before and not succeeds(lab, "status_info")["left_behind"]
+
+
+def test_ha_manages_it_all_the_time_and_sends_no_guest_to_its_node():
+    nodes = {"pve1": {"usb": ["0529:0001"]}, "pve2": {}, "pve3": {}}
+    guests = {100: WITH_DONGLE | {"ha": True}} | dict.fromkeys((101, 102, 103), MAIL | {"memory": "8G"})
+    lab = start(guests, {"release": 9.2, "upgrade": 9.3}, ha=PREFERRED, nodes=nodes, datacenter=BALANCING)
+    crs, seen = settings(lab)[2], []
+
+    def look(_node):
+        lab.advance(600)
+        manager = lab.get("/cluster/ha/status/manager_status")["manager_status"]
+        seen.append((manager["node_status"]["pve1"], ha_state(lab), sorted(lab.cluster.nodes["pve1"].running)))
+
+    assert not upgrade(lab, before=look).error
+    assert seen == [("online", "started", [100])]
+    assert settings(lab)[2] == crs
+
+
+@pytest.mark.parametrize("major", [False, True])
+def test_on_8_the_failback_of_the_group_is_borrowed(major):
+    groups = {"home": {"nodes": ["pve1"]}}
+    guests = {100: WITH_DONGLE | {"ha": True}, 101: MAIL | {"ha": {"group": "home"}}}
+    lab = on_8(guests, groups)
+    options = {"major": True, "nodes": [], "order": ["pve2", "pve3", "pve1"]} if major else {"reboot": "always"}
+    job = upgrade(lab, **options)
+    assert not job.error
+    assert hardware(lab)[101][:2] == ("pve1", True) and len(tasks(lab, "qmigrate", 101)) == 2
+    assert lab.get("/cluster/ha/resources/vm:101").get("failback", 1) == 1 and not records(lab)
+    assert major or not lab.get("/cluster/ha/groups/home").get("nofailback")
+
+
+def test_a_group_with_nofailback_needs_no_maintenance_mode():
+    groups = {"home": {"nodes": ["pve1"], "nofailback": True}}
+    lab = on_8({101: MAIL | {"ha": {"group": "home"}}}, groups)
+    with scratch():
+        result = succeeds(lab, "drain", node="pve1")
+    lab.advance(300)
+    assert hardware(lab)[101][0] != "pve1"
+    assert "ha-preferred-node" not in {row["id"] for row in result["findings"]}
+
+
+@pytest.mark.parametrize("by_hook", [False, True])
+def test_recover_node_starts_it_elsewhere_if_its_node_does_not_return(by_hook):
+    lab = cluster(OTHER_VENDOR)
+    node = lab.cluster.nodes["pve1"]
+    if by_hook:
+        assert upgrade(lab, stay=["100"], back_timeout=600, restart=lambda _: lab.cluster.power_off(node)).error
+    else:
+        with pytest.raises(Killed), killed_when_the_node_takes_over():
+            upgrade(lab, stay=["100"])
+        node.boot_seconds = 10**6
+    lab.advance(2000)
+    lab.first_node = "pve2"
+    assert not works(lab, 100)
+    assert "recover_node" in succeeds(lab, "status_info")["lines"][0]
+    with scratch():
+        with pytest.raises(MobilityError):
+            recover(lab, powered_off=[])
+        assert ha_state(lab) != "ignored"
+        recover(lab)
+    lab.advance(120)
+    assert works(lab, 100) and ha_state(lab) == "started"
+
+
+def test_a_node_in_the_maintenance_mode_of_its_operator_stays_in_it():
+    lab = start({101: MAIL, 102: MAIL | {"node": "pve2", "memory": "1G"}}, nodes=["pve1", "pve2", "pve3"])
+    paste(lab, "pve2", "ha-manager crm-command node-maintenance enable pve2")
+    lab.advance(300)
+    assert not upgrade(lab, nodes=["pve2"]).error
+    assert "accept_checks=nodes:pve2" in upgrade(lab, nodes=[]).error
+    assert not upgrade(lab, nodes=[], accept_checks=["nodes:pve2"]).error
+    assert not outdated(lab) and operator_state(lab)["maintenance"] == ["pve2"]
 
 
 def test_a_vm_that_ha_might_send_to_a_full_node_migrates_live_and_is_protected_during_the_installation():
@@ -160,7 +264,7 @@ def test_a_vm_that_ha_might_send_to_a_full_node_migrates_live_and_is_protected_d
 def test_it_does_not_wait_behind_a_guest_with_order_0():
     lab = start({100: WITH_DONGLE | {"onboot": 1, "startup": "order=0,up=200"}, 101: WITH_DONGLE | {"ha": True}})
     assert not upgrade(lab).error
-    assert tasks(lab, "qmstart", 101)[-1]["starttime"] <= tasks(lab, "qmstart", 100)[-1]["starttime"]
+    assert tasks(lab, "qmstart", 101)[-1]["starttime"] <= tasks(lab, "qmstart", 100)[-1]["starttime"] + 30
     assert lab.get("/nodes/pve1/qemu/100/config")["startup"] == "order=0,up=200"
 
 

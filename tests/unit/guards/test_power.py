@@ -68,13 +68,12 @@ def test_a_drain_only_shuts_down_planned_guests_that_still_run_on_its_node(guest
     ],
 )
 def test_a_drain_beyond_max_down_shuts_nobody_down(limit, just_stopped, shut_down, refused, monkeypatch):
-    def in_one_group(_state, guests, _timeout, _from_ha):
+    def in_one_group(_state, guests, _timeout):
         return [[SimpleNamespace(guest=guest, servers=()) for guest in guests]]
 
     def on_its_node(_session, guest):
         return Power(stopped(guest) if guest.vmid == just_stopped else guest, TaskList())
 
-    monkeypatch.setattr(stop, "taken_from_ha", Mock())
     monkeypatch.setattr(stop, "plan_shutdowns", in_one_group)
     monkeypatch.setattr(stop, "read_power", on_its_node)
     work = drain([replace(VM, vmid=vmid, tags=("dns",)) for vmid in (104, 105)], max_down={"dns": limit})

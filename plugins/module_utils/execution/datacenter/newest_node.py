@@ -12,6 +12,7 @@ from collections.abc import Container
 from dataclasses import dataclass, replace
 
 from ...api.errors import Blocked, Invalid, NodeUnreachable, NoQuorum, PermissionDenied, Unsupported
+from ...api.quorum import has_quorum
 from ...api.session import Session
 from ...checks.finding import Finding, Severity
 from ...common.ignoring import ignoring
@@ -28,7 +29,6 @@ from ...model.software.release import (
     format_version,
     parse_version,
 )
-from ..node.quorum import has_quorum
 
 UNPROVEN = "release-unproven"
 

@@ -15,7 +15,7 @@ from ...common.codec import serialize
 from ...common.ignoring import ignoring
 from ...common.quantity import format_count
 from ...model.moves.move import Mode
-from ...model.records.record import EMPTIED, RESTORED, RecordFlag
+from ...model.records.record import EMPTIED, MAINTENANCE_MODE, RESTORED, RecordFlag
 from ...model.state import ClusterState
 from ...model.verdicts.final_state import ClosingLook, casualties_of, describe_failed_guests
 from ...planning.placement.plan import Fate
@@ -26,7 +26,6 @@ from ...work.owner import NotOwner
 from ...work.record import Lease
 from ...work.report import SILENT, Report, label_of
 from ..executor.arrivals import Arrivals
-from ..executor.ha_rules import enable_rules
 from ..executor.journal import Journal, UnsavedJournal
 from ..executor.other_runs import OtherRuns
 from ..executor.state import RunState
@@ -289,7 +288,7 @@ class DrainRun:
         flags = [RecordFlag(EMPTIED, node) for node in self.nodes]
         if self.request.maintenance and any(guest.managed for guest in self.view.guests()):
             nodes = filter(None, map(self.view.seen().node, self.nodes))
-            flags += [RecordFlag("maintenance", node.name) for node in nodes if not node.maintenance]
+            flags += [RecordFlag(MAINTENANCE_MODE, node.name) for node in nodes if not node.maintenance]
         return flags
 
     def _begin(self, prepared: PreparedDrain) -> RunState:
@@ -401,7 +400,7 @@ class DrainRun:
         elif any(entry.move.relaxes for entry in state.entries.values()):
             # If the guests that were to share a node have not moved, their rule need not wait for the return.
             with ignoring(MobilityError):
-                enable_rules(self.session, self.work.record, self.work.require_lease, self.report)
+                self.work.give_back(self.report)
         repairs = self._repair(check=False, but=state.failed_guests)
         leaving = {entry.move.guest for entry in state.entries.values() if entry.stage == MAINTENANCE}
         undone = undo_changes(self.work.require_lease(), self.report, but=() if state.failed_guests else leaving)

@@ -35,7 +35,7 @@ from ...planning.placement.policy import Policy
 from ...planning.placement.shutdowns import judge_shutdowns
 from ...planning.placement.versions import nodes_without_return
 from ...work.report import Report
-from ..executor.ha_rules import require_right_to_relax
+from ..loans.ha_rules import require_right_to_relax
 from ..locate import read_resources
 from ..move.in_flight import InFlightReader
 from ..move.pause_limit import require_pauses_within_limit
@@ -271,8 +271,8 @@ def require_privileges_for(
     """
     managed = {guest.vmid for guest in state.guests if guest.managed}
     if policy.upgrading:
-        # HA ignores them meanwhile, so they need what other guests do. But the privilege for HA remains enough.
-        managed = {guest.vmid for guest in state.guests if guest.hastate and rights.may("/", "Sys.Console")}
+        # The privilege to shut a guest down is enough for HA-managed ones too, and so is that for HA.
+        managed = managed if rights.may("/", "Sys.Console") else set()
     needed = [("drain", move.guest) for move in moves]
     needed += [(use, move.guest) for move in moves for use in uses_of_move(move)]
     needed += [("drain.stop_ha" if vmid in managed else "drain.stop", vmid) for vmid in stopping]

@@ -20,6 +20,7 @@ from ...model.moves.move import changes_by_move
 from ...model.records.guest_changes import merge_changes
 from ...model.records.record import (
     RESTORED,
+    RULE_DISABLED,
     RecordedGuest,
     WorkRecord,
     memory_to_record,
@@ -27,12 +28,16 @@ from ...model.records.record import (
     printable_line,
 )
 from ...model.state import ClusterState
+from ...planning.loans.loan import loans_of_kind
 from ...planning.placement.plan import How, Move, Plan
 from ...work.record import Lease, Records
+from ...work.report import Report
 from ...work.stores import state_folder
 from ..executor.journal import Journal
 from ..executor.state import RunState
 from ..guest.debts import debts_for_departures, review, review_own_record
+from ..loans.give_back import Returns, give_back, still_owed
+from ..loans.lender import Lender
 from ..locate import validated_name
 from ..plan_origin import is_for_cluster
 from .request import DrainRequest
@@ -142,6 +147,20 @@ class DrainRecord(ExitStack):
                 else:
                     self.journal.journal.renew()
         return self.lease
+
+    def give_back(self, report: Report, *, check: bool = False) -> Returns:
+        """Enable the HA rules that the work has disabled, where that is safe now."""
+        lender = Lender(self.records, None if check else self.require_lease, report)
+        returns = give_back(lender, loans_of_kind(self.record, RULE_DISABLED))
+        lender.forget(returns.settled)
+        for loan in returns.given if check else ():
+            report.say(f"  The HA rule {loan.subject} will be enabled again")
+        return returns
+
+    def describe_disabled_rules(self) -> list[str]:
+        """Return a sentence for each HA rule that has to stay disabled."""
+        owed = (item for item in still_owed(self.records, loans_of_kind(self.record, RULE_DISABLED)) if item.objection)
+        return [text for item in owed for text in item.sentences(with_commands=False)]
 
     def resumable(self, path: Path) -> RunState | None:
         """Return the state in a journal if it can be resumed, otherwise None.

@@ -18,6 +18,7 @@ from ..executor.trial import TriedQemu
 from ..move.policy import KEPT, move_request_template, parse_move_policy
 from ..move.request import MoveRequest
 from ..move.safeguards import Safeguards
+from ..node.host import Host
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,6 +36,7 @@ class DrainRequest:
     :ivar accepts_failed_guests: whether a guest that fails after its move is only a warning.
     :ivar tried_qemu: what earlier drains of the same upgrade have shown about live moves to QEMU versions.
     :ivar is_reported: whether a report is written, for which the drain has to see the end of each of its migrations.
+    :ivar shell: the root shell of an upgrade, for the settings that its token may not borrow.
     """
 
     node: str
@@ -56,6 +58,7 @@ class DrainRequest:
     safeguards: Safeguards = field(default_factory=Safeguards)
     tried_qemu: TriedQemu = field(default_factory=TriedQemu)
     is_reported: bool = False
+    shell: Host | None = None
 
     def step_of(self, plan: Plan) -> Step:
         """Return the step of a plan that this request selects, by its number or by its node.

@@ -19,19 +19,21 @@ from ...api.task_list import (
 from ...common.quantity import format_short_list
 from ...model.cluster.resources import Guest, Resources
 from ...model.guests.placement import HOME
-from ...model.records.record import RESTORED, RULE_DISABLED, RecordFlag, WorkRecord
+from ...model.records.record import MAINTENANCE_MODE, RESTORED, RULE_DISABLED, RecordFlag, WorkRecord
+from ...planning.loans.loan import Loan
 from ...planning.placement.plan import Plan
 from ...planning.placement.relaxing import members_sharing_a_node
 from ...planning.upgrade.planner import plan_return
 from ...work.report import SILENT, Report, label_of
 from ..executor.arrivals import Arrivals
-from ..executor.ha_rules import enable_rules, rules_to_reenable, still_disabled_warnings
 from ..executor.journal import Journal
 from ..executor.maintenance import follow_end
 from ..executor.view import ClusterView
 from ..guest.changes import describe_changes, read_isos, undo_changes
 from ..guest.closing import take_closing_look
 from ..guest.paused import resume_left_paused
+from ..loans.ha_rules import rules_to_reenable
+from ..loans.note import hand_over
 from ..locate import find_node, read_resources
 from ..node.cordon import FRESH_S
 from ..power.debts import stopped_by_owners
@@ -58,7 +60,7 @@ def restore(session: Session, request: DrainRequest, report: Report = SILENT, *,
         if homeward := _request_for_required_returns(work, request):
             result = _move_back(work, homeward, report, check, result)
         if not check:
-            result["warnings"] += still_disabled_warnings(session, work.record)
+            result["warnings"] += work.describe_disabled_rules()
             result["warnings"] += describe_changes(session, work.record).values()
         if work.record.settled and work.lease is None and not _would_see_earlier_drain(work):
             result["warnings"].append(_no_record_message(work, "were shut down"))
@@ -136,7 +138,7 @@ def bring_back(
             error.message = " ".join([error.message, *(failure.message for failure in work.failed_starts)])
             raise
         if not check:
-            result["warnings"] += still_disabled_warnings(session, work.record)
+            result["warnings"] += work.describe_disabled_rules()
             result["warnings"] += describe_changes(session, work.record).values()
             result["isos"] = read_isos(session, changes)
         return _require_all_started(work, result)
@@ -176,8 +178,8 @@ def abandon(session: Session, request: DrainRequest, report: Report = SILENT, *,
                 warnings += undo_changes(work.require_lease(), report).warnings
         except TaskFailed as error:
             warnings.append(error.message)
-        enable_rules(session, record, None if check else work.require_lease, report)
-        warnings += still_disabled_warnings(session, record, giving_up=True)
+        returns = work.give_back(report, check=check)
+        warnings += returns.sentences()
         seen = read_resources(session)
         if record.problem:
             warnings.append(_unreadable_message(work, seen, "record", [row["vmid"] for row in result["started"]]))
@@ -189,6 +191,8 @@ def abandon(session: Session, request: DrainRequest, report: Report = SILENT, *,
             result["left"].append({"vmid": guest.vmid, "name": guest.name, "why": why, "remedy": remedy})
             report.say(f"  {guest.label}  is not brought back: {why}")
         if not check:
+            modes = [Loan(flag.kind, flag.subject) for flag in _maintenance_in_force(record, seen)]
+            warnings += hand_over(work.records, [*modes, *returns.kept])
             work.require_lease().close()
             Journal(work.path, []).renew()
         verb = "will be" if check else "was"
@@ -207,7 +211,7 @@ def _return_to_service(
     # A guest that did not start on another node is brought home first.
     later = [] if step == RESTORED or check else [guest.vmid for guest, _home in _guests_away(record, seen)]
     started = _start_stopped_guests(work, seen, report, check, but=later)
-    enabled = enable_rules(work.session, record, None if check else work.require_lease, report)
+    enabled = bool(work.give_back(report, check=check).given)
     modes = _maintenance_in_force(record, seen)
     flags = (*modes, *(flag for flag in work.record.flags if flag.kind == RULE_DISABLED))
     step = record.step if record.data else step
@@ -303,7 +307,7 @@ def _move_back(
 
     def last_writes() -> list[int]:
         so_far["started"] += _start_stopped_guests(work, session.retry(lambda: read_resources(session)), report, check)
-        so_far["changed"] |= enable_rules(session, work.record, work.require_lease, report) or bool(so_far["started"])
+        so_far["changed"] |= bool(work.give_back(report).given or so_far["started"])
         return [row["vmid"] for row in so_far["started"]]
 
     result: dict[str, Any] = {"changed": False, "warnings": []}
@@ -376,7 +380,7 @@ def _guests_away(record: WorkRecord, seen: Resources, moving_too: bool = False) 
 
 def _maintenance_in_force(record: WorkRecord, seen: Resources) -> tuple[RecordFlag, ...]:
     """Return the record's flags for maintenance mode whose nodes are still in that mode."""
-    active = {RecordFlag("maintenance", node.name) for node in seen.nodes if node.maintenance}
+    active = {RecordFlag(MAINTENANCE_MODE, node.name) for node in seen.nodes if node.maintenance}
     return tuple(flag for flag in record.flags if flag in active)
 
 

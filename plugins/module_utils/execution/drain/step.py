@@ -24,13 +24,15 @@ from ...work.owner import NotOwner
 from ...work.report import Report, Row
 from ...work.steps import StepRunner
 from ..executor.arrivals import Arrivals
-from ..executor.ha_rules import disable_rules
 from ..executor.handover import Handover
 from ..executor.moves import PATIENCE, StepMoves
 from ..executor.other_runs import OtherRuns
 from ..executor.state import RunState
 from ..executor.view import ClusterView
 from ..guest.discs import report_ejected, take_out
+from ..loans.failback import turn_failback_off
+from ..loans.ha_rules import disable_rules
+from ..loans.lender import Lender
 from ..locate import LIST_LAG_S
 from ..power.reading import POLL
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
@@ -92,7 +94,9 @@ class DrainStep:
         self.shutdowns: StepRunner | None = None
         self.time_left = TimeLeft(state)
         self.over = self._moved = False
+        self.lender = Lender(work.records, work.require_lease, report, host=request.shell)
         self._relaxed: set[str] = set()
+        self._steered: set[str] = set()
         self._ejected: set[int] = set()
 
     def poll(self) -> None:
@@ -108,6 +112,7 @@ class DrainStep:
                 # the next plan would move such a VM in the wrong way.
                 self.arrivals.quiet_at = self.session.clock.monotonic() + LIST_LAG_S
             self._relax_rules()
+            self._turn_failback_off()
             self.moves.poll()
             self._hand_over_to_maintenance_mode()
             more_go_down = self.request.policy.upgrading or bool(self.state.nodes)
@@ -150,12 +155,20 @@ class DrainStep:
         moves = [entry.move for entry in self.state.entries.values() if entry.open or entry.stage == MAINTENANCE]
         names = {name for move in moves for name in move.relaxes} - self._relaxed
         if names:
-            for name in disable_rules(self.session, self.lease, names):
+            for name in disable_rules(self.lender, names):
                 self.moves.report.say(f"  The HA rule {name} is disabled until its guests are apart again", "yellow")
             self._relaxed |= names
             state = self.view.cached_state()
             rules = [rule for rule in state.ha_rules if rule.id in self._relaxed]
             self.view.policy = with_rules_as_preferences(self.request.policy, state, rules)
+
+    def _turn_failback_off(self) -> None:
+        """Keep HA from bringing back the guests that are about to leave their preferred node."""
+        entries = (entry for entry in self.state.entries.values() if entry.open and entry.move.steered)
+        if sids := {entry.guest.sid for entry in entries} - self._steered:
+            turn_failback_off(self.lender, sids)
+            self._steered |= sids
+            self.view.expire()
 
     def pause(self) -> float:
         return POLL if self.moves.over else self.moves.pause()

@@ -8,7 +8,6 @@ from dataclasses import dataclass
 
 from ...api.errors import Locked
 from ...model.cluster.resources import Guest
-from ...model.records.recovery import taken_from_ha
 from ...planning.placement.budgets import budgets_of
 from ...planning.placement.plan import Fate
 from ...work.record import Lease
@@ -55,7 +54,7 @@ class Shutdowns:
         if why := next(filter(None, self._budget_excess(guests)), ""):
             self.state.not_stopped |= {guest.vmid: why for guest in guests}
             return []
-        return plan_shutdowns(self.view.cached_state(), guests, self.timeout, taken_from_ha(self.lease.record))
+        return plan_shutdowns(self.view.cached_state(), guests, self.timeout)
 
     def _note(self, guest: Guest, state: str) -> None:
         self.state.note(state, row=guest_row(guest, state))

@@ -14,9 +14,9 @@ from ...common.quantity import format_short_list
 from ...model.records.record import HELD, RecordFlag, WorkRecord
 from ...model.replication.jobs import ReplicationJob
 from ...planning.drift.found import FoundCluster
+from ...planning.loans.loan import Loan, loans_of_kind
 
 KIND = "apply"
-_BETWEEN = " for "
 
 
 def apply_record_of(found: FoundCluster) -> WorkRecord:
@@ -26,13 +26,12 @@ def apply_record_of(found: FoundCluster) -> WorkRecord:
 
 def pause_flag(job: ReplicationJob, storage: str) -> RecordFlag:
     """Return the record's flag for a job that is disabled until this storage ID is gone."""
-    return RecordFlag(HELD, f"{job.id}{_BETWEEN}{storage}")
+    return Loan(HELD, job.id, storage).flag
 
 
 def paused_jobs(record: WorkRecord) -> dict[RecordFlag, tuple[str, str]]:
     """Return the ID of each job that was disabled, and the storage ID that has to go first."""
-    parts = {flag: flag.subject.partition(_BETWEEN) for flag in record.flags if flag.kind == HELD}
-    return {flag: (job, storage) for flag, (job, _between, storage) in parts.items()}
+    return {loan.flag: (loan.subject, loan.detail) for loan in loans_of_kind(record, HELD)}
 
 
 def describe_unfinished(found: FoundCluster) -> Iterator[str]:

@@ -12,15 +12,18 @@ from ...api.errors import Blocked, Conflict, MaybeSent, TaskFailed, Unsupported
 from ...common.ignoring import ignoring
 from ...model.guests.placement import PlacementRule
 from ...model.ha.ha_config import NODES, HaRule
+from ...model.records.record import RULE_DISABLED
 from ...model.state import ClusterState
 from ...model.verdicts.ha_placement import as_ha_rules, find_ha_rule, has_equivalent_ha_rule
 from ...planning.drift.found import PLACEMENT, FoundCluster
 from ...planning.drift.ha_placement import describe_ha_rule, ha_rule_refusal, ha_rule_refusals, ha_warnings
 from ...planning.drift.placement import rule_holds, rule_holds_now
-from ..executor.ha_rules import disable_rules, forget_rules, rules_to_reenable, switch_rule
+from ...planning.loans.loan import Loan
+from ..loans.ha_rules import disable_rules
 from ..replication.policy import HA_USES, RULES, read_ha
 from ..rights import read_rights, require_privileges
-from .debts import apply_record_of
+from .debts import KIND, apply_record_of
+from .loans import lender_of, settle
 from .read import read_found_cluster
 from .run import MOVES, REMOVALS, STOPS, ApplyRun, ApplyStep
 
@@ -54,7 +57,7 @@ def disabling_step(run: ApplyRun, rule: HaRule) -> ApplyStep:
     """Return the step that disables an HA rule until its guests have moved."""
 
     def action() -> None:
-        disable_rules(run.session, run.require_lease(), [rule.id])
+        disable_rules(lender_of(run), [rule.id])
 
     step = ApplyStep(
         PLACEMENT, f"Disable the HA rule {rule.id} until its guests have migrated", action, facts=("disable rule", rule)
@@ -76,11 +79,7 @@ def enabling_steps(run: ApplyRun) -> Iterator[ApplyStep]:
 
 def _enable(run: ApplyRun, name: str) -> None:
     """Enable an HA rule that the record lists as disabled, and take it out of the record."""
-    lease = run.require_lease()
-    for rule in rules_to_reenable(run.session, lease.record):
-        if rule.id == name:
-            switch_rule(run.session, rule, disabled=False)
-    forget_rules(lease, [name])
+    settle(run, [Loan(RULE_DISABLED, name, work=KIND)])
 
 
 def ha_rule_steps(run: ApplyRun, found: FoundCluster, earlier: Mapping[int, Sequence[ApplyStep]]) -> list[ApplyStep]:
@@ -187,4 +186,4 @@ def _write_ha_rule(run: ApplyRun, rule: PlacementRule, wanted: HaRule) -> None:
     if not has_equivalent_ha_rule(state, wanted):
         raise TaskFailed(f"The HA rule {wanted.id} is {describe_ha_rule(find_ha_rule(state, wanted))}. Run this again.")
     if wanted.id in apply_record_of(found).disabled_rules:
-        forget_rules(run.require_lease(), [wanted.id])
+        lender_of(run).forget([Loan(RULE_DISABLED, wanted.id)])

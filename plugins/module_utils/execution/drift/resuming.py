@@ -13,15 +13,14 @@ from ...api.errors import Blocked
 from ...common.grouped import group_by_key
 from ...common.quantity import join_with_and
 from ...model.cluster.resources import Guest
-from ...model.records.record import RecordFlag
-from ...model.records.recovery import holding_recovery_node
+from ...model.records.record import HELD, RecordFlag
 from ...planning.drift.found import REPLICAS, STORAGES
-from ...planning.replication.replica_set import JobChange
+from ...planning.loans.loan import loans_of_kind
 from ..power.recorded import start_stopped
 from ..replication.read import guest_of
-from ..replication.writes import write_job_change
 from .debts import apply_record_of, paused_jobs
 from .ha_placement import enabling_steps
+from .loans import lender_of, settle
 from .run import ApplyRun, ApplyStep
 
 
@@ -97,16 +96,8 @@ def _require_one_id(run: ApplyRun, storage: str, jobs: Iterable[str]) -> None:
 
 def resume_jobs(run: ApplyRun, flags: Collection[RecordFlag]) -> None:
     """Enable the jobs, unless they also wait for another storage ID to go, and take them out of the record."""
-    lease = run.require_lease()
-    paused = paused_jobs(lease.record)
-    due = {job for flag, (job, _storage) in paused.items() if flag in flags}
-    due -= {job for flag, (job, _storage) in paused.items() if flag not in flags}
-    for job in read.replication_jobs(run.session):
-        if job.id in due and holding_recovery_node(job):
-            raise Blocked(
-                f"The recovery of {holding_recovery_node(job)} holds {job.id}. Finish that first: see"
-                " pve.mobility.status."
-            )
-        if job.id in due and job.disabled:
-            write_job_change(run.session, JobChange(job, replace(job, disabled=False)))
-    lease.save(flags=tuple(flag for flag in lease.record.flags if flag not in flags))
+    loans = loans_of_kind(run.require_lease().record, HELD)
+    own = [loan for loan in loans if loan.flag in flags]
+    waiting = {loan.subject for loan in loans if loan.flag not in flags}
+    settle(run, [loan for loan in own if loan.subject not in waiting])
+    lender_of(run).forget(own)

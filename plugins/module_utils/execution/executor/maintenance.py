@@ -56,7 +56,6 @@ class MaintenanceRequest:
         shuts down.
     :ivar asked_before: whether an earlier call of the same work has asked for the switch, so that this call may take it
         back.
-    :ivar has_ignored: whether the work has told HA to ignore guests. The mode is then needed without services too.
     :ivar accepts_deaths: whether live moves go on, however many VMs die.
     :ivar accepts_failed_guests: whether a guest that fails after its move is only a warning.
     """
@@ -69,7 +68,6 @@ class MaintenanceRequest:
     asked_before: bool = False
     accepts_deaths: bool = False
     accepts_failed_guests: bool = False
-    has_ignored: bool = False
 
 
 def run(
@@ -88,8 +86,7 @@ def run(
     until = began + request.timeout if request.timeout else None
     before = _read_initial_state(session, request, until)
     if request.active:
-        has_ha = before.managed or request.has_ignored
-        needed = before.queued or (has_ha and not before.switched_on)
+        needed = before.queued or (before.managed and not before.switched_on)
     else:
         needed = before.queued or before.requested
     if needed:

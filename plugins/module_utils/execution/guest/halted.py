@@ -8,6 +8,7 @@ from collections.abc import Iterable
 
 from ...api import tasks
 from ...api.errors import ApiError
+from ...api.read import cluster_time
 from ...api.session import Session
 from ...api.task_list import (
     BACKUP,
@@ -15,6 +16,8 @@ from ...api.task_list import (
     MIGRATIONS,
     STARTS,
     STOPS,
+    ListedTask,
+    TaskList,
     cluster_tasks,
     guest_history,
     search_tasks,
@@ -38,7 +41,7 @@ _BY_STATUS: dict[str, tuple[tuple[str, ...], tuple[str, ...]]] = {
 
 
 def halted_by(session: Session, guest: Guest, nodes: Iterable[str]) -> str:
-    """Return the user whose task has stopped or paused the guest; empty if there is none.
+    """Return the user whose task has stopped or paused the guest; empty if there is none, or its node has done that.
 
     :param nodes: the nodes on which the guest may have been.
     :raises ApiError: the tasks of one of the nodes cannot be read.
@@ -50,8 +53,26 @@ def halted_by(session: Session, guest: Guest, nodes: Iterable[str]) -> str:
         if task.type in ends:
             break
         if task.type in causes and not task.bad:
-            return task.user or "somebody"
+            return "" if _is_by_node_shutdown(session, task) else task.user or "somebody"
     return ""
+
+
+def _is_by_node_shutdown(session: Session, task: ListedTask) -> bool:
+    """Return whether a node has shut the guest down on its own way down, which is nobody's wish for that guest.
+
+    A bulk shutdown has the same task, ``stopall``. That of a node is the last one before the ``startall`` of a boot.
+    """
+    if task.type not in STOPS or task.user != "root@pam":
+        return False
+    bulks = search_tasks(session.get, task.node, task_type="stopall")
+    own = next((bulk for bulk in bulks if bulk.start <= task.start <= bulk.end), None)
+    if own is None:
+        return False
+    uptime = parse_int(session.get(f"/nodes/{task.node}/status") or {}, "uptime")
+    if (cluster_time(session, task.node) or 0) - uptime < own.end:
+        return False
+    later = TaskList((*bulks, *search_tasks(session.get, task.node, task_type="startall"))).after(own.start)
+    return not later or later.newest_first()[-1].type == "startall"
 
 
 def seconds_worked_after_move(session: Session, guest: Guest, nodes: Iterable[str]) -> int:

@@ -162,7 +162,7 @@ def resolve_placement(
     placement = build_placement(policy.rules, policy.max_down, guests, [node.name for node in nodes], lenient=lenient)
     staying = GuestIndex(guests, lenient=True).select(policy.stay, "stay") if policy.stay else ()
     judge = replace(policy.judge, placement=placement)
-    return replace(policy, judge=judge, staying=frozenset(guest.vmid for guest in staying))
+    return replace(policy, judge=judge, staying=frozenset(guest.vmid for guest in staying).union(policy.homebound))
 
 
 def require_stay_matches(policy: Policy, guests: Collection[Guest]) -> None:

@@ -11,7 +11,7 @@ from ...api.errors import MobilityError
 from ...api.read import get_or_none
 from ...api.session import Session
 from ...common.ignoring import ignoring
-from ...common.propstring import natural_sort_key, parse_bool
+from ...common.propstring import natural_sort_key
 from ...common.quantity import join_with_and
 from ...model.cluster.votes import QUORUMTOOL, Votes, parse_votes, spare_by_corosync
 from .host import Host, usable_host
@@ -29,11 +29,6 @@ class QuorumLoss:
     check: str
     message: str
     remedy: str
-
-
-def has_quorum(session: Session) -> bool:
-    """Whether the API host has a quorum now. ``/cluster/status`` keeps an old answer (docs/proxmox-ve.md §10)."""
-    return any(parse_bool(row.get("quorate")) for row in session.get("/cluster/ha/status/current"))
 
 
 def read_votes(session: Session, nodes: Collection[str]) -> Votes:

@@ -15,6 +15,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from ...api.errors import ApiError, Blocked, Invalid, MobilityError, TimedOut, TransientError
+from ...api.quorum import has_quorum
 from ...api.read import cluster_time, replication_on
 from ...api.replication_log import read_failure
 from ...api.session import Session
@@ -36,12 +37,12 @@ from ..rights import read_rights, require_privileges
 from .busy import check_of, describe_tasks, tasks_needing
 from .ceph import read_ceph
 from .host import Host
-from .quorum import has_quorum, quorum_losses
+from .quorum import quorum_losses
 
 POLL = 5.0
 CHECKS = ("quorum", "fencing", "nodes", "replication", "backups", "tasks", "ceph", "groups")
 SPARE = "nodes:"
-"""The prefix of an accepted check which says that the node whose name follows may be off."""
+"""The prefix of an accepted check which says that the node whose name follows may be off, or in maintenance mode."""
 NODE_CHECKS = ("storages", "services")
 """The checks that always run for the node that has to be back. They can be accepted too."""
 SERVICES = frozenset(
@@ -65,7 +66,7 @@ class ReadyRequest:
     :ivar without: nodes that may be off or in maintenance.
     :ivar accept_ceph: health checks of Ceph to ignore.
     :ivar ignored: names of ``NODE_CHECKS``, and results of :func:`faults_of`.
-    :ivar spare: nodes that the user keeps off.
+    :ivar spare: nodes that the user keeps off, or in maintenance mode.
     :ivar first_runs: whether the first run of a replication job has to end. A restart would make it begin again.
     :ivar accept_option: how the user accepts a check, for remedies.
     """
@@ -366,8 +367,12 @@ def _node_problems(session: Session, wanted: ReadyRequest, nodes: Iterable[str],
         if not state.managed:
             return
         if state.switched_on:
-            if name != wanted.node and name not in wanted.without:
-                remedy = f"end maintenance mode (ha-manager crm-command node-maintenance disable {name})"
+            if name != wanted.node and name not in wanted.without | wanted.spare:
+                spare = ",".join(SPARE + other for other in sorted({name, *wanted.spare}, key=natural_sort_key))
+                remedy = (
+                    f"end maintenance mode (ha-manager crm-command node-maintenance disable {name}), or add"
+                    f" {wanted.accept_option}={spare} if it is so on purpose"
+                )
                 yield Problem("nodes", f"{name} is in HA maintenance mode", remedy, node=name)
         elif state.node_state != "online":
             text = f"the HA manager reports {name} as {state.node_state}"

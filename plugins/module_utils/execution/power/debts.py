@@ -46,13 +46,16 @@ def _debt_of_migration(record: WorkRecord, power: Power, ended: int) -> OwedStar
     :param ended: the Unix time after which the interrupted run has sent no request.
     """
     guest, history = power.guest, power.history
-    started = max((task.start for task in history.of_type(*STARTS).succeeded()), default=0)
+    last_start = history.of_type(*STARTS).succeeded().newest_first().first()
+    started = last_start.start if last_start else 0
+    ran_on = last_start.node if last_start else record.homes.get(guest.vmid, guest.node)
     is_at_home = record.homes.get(guest.vmid) == guest.node
     has_to_leave = guest.node in record.cordoned if record.cordoned else not is_at_home
-    is_on_its_way = has_to_leave or bool(history.of_type(*MIGRATIONS).after(started))
+    # HA's recovery takes a stopped guest to another node without a task.
+    is_on_its_way = has_to_leave or ran_on != guest.node or bool(history.of_type(*MIGRATIONS).after(started))
     is_one_task = guest.type == "lxc" and not guest.managed
     may_be_asked = is_on_its_way and not is_one_task
-    return OwedStart(guest.node, started, range(started + 1, ended + _SKEW_S if may_be_asked else started + 1))
+    return OwedStart(ran_on, started, range(started + 1, ended + _SKEW_S if may_be_asked else started + 1))
 
 
 def debts_of_failed_migrations(

@@ -3,20 +3,23 @@
 """Lets a node shut its guests down and reboot, as one step that needs no controller.
 
 The step is a script in a transient unit of systemd, which the reboot removes. If a guest does not shut down, the node
-starts the others again instead of rebooting. HA must not manage any of them.
+starts the others again instead of rebooting.
 """
 
 from __future__ import annotations
 
 import shlex
 from collections.abc import Sequence
+from dataclasses import replace
 
 from ...api.errors import MobilityError, NodeUnreachable
 from ...api.session import Session
 from ...common.ignoring import log_ignored
 from ...model.cluster.condition import Condition
 from ...model.cluster.resources import Guest
+from ...model.guests.start_command import start_command
 from ...model.guests.startup import STOP_TIMEOUT_S
+from ...model.ha.timing import HA_ACTS_S, HA_ROUND_S
 from ..node.host import Host
 from .shutdown import patience_s
 from .together import Shutdown
@@ -25,15 +28,16 @@ UNIT = "pve-mobility-reboot"
 _LATE_UNIT = "pve-mobility-start"
 LATE_S = 900
 """Seconds for which the node waits for a guest that has not shut down in time, in order to start it again."""
+_FREEZE_S = HA_ROUND_S + 2
 _SSH_FAILED = 255
 
 
 def reboot_script(groups: Sequence[Sequence[Shutdown]]) -> str:
     """Return the script for the node: each group is shut down, and is started again if anything after that fails."""
-    script = "systemctl reboot && exit 0"
+    script = _reboot([item for group in groups for item in group if item.guest.managed])
     for group in reversed(groups):
         requests = " & ".join(map(_shutdown_command, group))
-        waits = " && ".join(_wait_command(item, patience_s(item.chosen_s)) for item in group)
+        waits = " && ".join(_wait_command(item, _wait_s(item)) for item in group)
         starts = "; ".join(map(_start_command, group))
         script = f"{requests} & {waits} && wait && {{ {script}; }}; {starts}"
     return f"{script}; exit 1"
@@ -41,13 +45,30 @@ def reboot_script(groups: Sequence[Sequence[Shutdown]]) -> str:
 
 def longest_s(groups: Sequence[Sequence[Shutdown]]) -> int:
     """Return the most seconds for which the script waits for guests."""
-    return sum(patience_s(item.chosen_s) + item.startup.up_s for group in groups for item in group)
+    return sum(_wait_s(item) + item.startup.up_s for group in groups for item in group)
+
+
+def _reboot(managed: Sequence[Shutdown]) -> str:
+    """Return the commands that reboot, and leave HA-managed guests as a plain reboot does: frozen, and to be started.
+
+    HA freezes the services of a resource manager that is stopped. So it neither starts nor migrates them until the
+    node is back, whatever its shutdown policy is.
+    """
+    if not managed:
+        return "systemctl reboot && exit 0"
+    starts = " && ".join(map(_start_command, managed))
+    frozen = f"systemctl stop pve-ha-lrm && sleep {_FREEZE_S}"
+    return f"{frozen} && {starts} && systemctl reboot && exit 0; systemctl start pve-ha-lrm"
 
 
 def _shutdown_command(item: Shutdown) -> str:
     if item.guest.condition is Condition.STRANDED:
         return f"qm stop {item.guest.vmid}"
     return f"{item.guest.tool} shutdown {item.guest.vmid} --timeout {item.chosen_s or STOP_TIMEOUT_S}"
+
+
+def _wait_s(item: Shutdown) -> int:
+    return patience_s(item.chosen_s) + (HA_ACTS_S if item.guest.managed else 0)
 
 
 def _wait_command(item: Shutdown, seconds: int) -> str:
@@ -59,6 +80,10 @@ def _wait_command(item: Shutdown, seconds: int) -> str:
 def _start_command(item: Shutdown) -> str:
     """Return the command that starts a guest now, or else as soon as it has gone off."""
     guest = item.guest
+    if guest.managed:
+        # After a failed shutdown, HA has given the guest up, and only takes the state "disabled".
+        revive = start_command(replace(guest, hastate="error"))
+        return f"{{ ha-manager set {guest.sid} --state started || {{ {revive}; }}; }}"
     start = f"{guest.tool} start {guest.vmid}"
     later = shlex.quote(f"{_wait_command(item, LATE_S)} && {start}")
     delay = f"; sleep {item.startup.up_s}" if item.startup.up_s else ""

@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 
 from ...api.errors import Lost, MaybeSent, MobilityError, TaskFailed
@@ -40,19 +40,14 @@ class Shutdown:
     servers: tuple[int, ...]
 
 
-def plan_shutdowns(
-    state: ClusterState, guests: Sequence[Guest], stop_timeout: float, from_ha: Container[str] = ()
-) -> list[list[Shutdown]]:
-    """Return the groups of guests that shut down together, the first group first.
-
-    :param from_ha: the IDs of the HA resources that are only ignored for this work.
-    """
+def plan_shutdowns(state: ClusterState, guests: Sequence[Guest], stop_timeout: float) -> list[list[Shutdown]]:
+    """Return the groups of guests that shut down together, the first group first."""
     served = {guest.vmid: storages_served_by_guest(state, guest) for guest in guests} if len(guests) > 1 else {}
     planned = {}
     for guest in guests:
         config, storages = state.config(guest.vmid), storages_with_disks(state, guest)
         startup = parse_startup(config.startup if config is not None else None)
-        if guest.managed or guest.sid in from_ha:
+        if guest.managed:
             startup = replace(startup, order=HA_ORDER)
         servers = tuple(vmid for vmid, names in served.items() if not storages.isdisjoint(names))
         planned[guest.vmid] = Shutdown(

@@ -17,15 +17,18 @@ from ...common.quantity import format_short_list
 from ...inputs.guests import select_guests
 from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import config_path
-from ...model.records.record import FROM_HA, HELD, RecordedGuest, RecordFlag, WorkRecord
-from ...model.records.recovery import AWAITED, KIND, RecoveryPhase, held_jobs, is_retiring
+from ...model.records.record import FAILBACK_OFF, FROM_HA, HELD, RecordedGuest, RecordFlag, WorkRecord
+from ...model.records.recovery import AWAITED, KIND, RecoveryPhase, is_retiring
 from ...model.state import ClusterState
+from ...planning.loans.loan import Loan, held_jobs, without_loans
 from ...planning.recovery.plan import Casualty, parse_casualty
 from ...work.engine import wait
 from ...work.record import Lease, Records
 from ...work.report import Report, Row
 from ..guest.debts import review
 from ..guest.unsure_note import note_unsure
+from ..loans.give_back import Returns, give_back
+from ..loans.lender import Lender
 from ..snapshot.collect import SnapshotParts, collect_snapshot
 from .request import RecoveryRequest
 from .result import RecoveryResult
@@ -71,6 +74,8 @@ class Recovery(Report):
     """Guests that check mode only pretends to have moved, on the nodes that have their configurations."""
     advised: list[int] = field(default_factory=list)
     """Guests whose failback the operator was told to turn off."""
+    parked: dict[int, str] = field(default_factory=dict)
+    """The requested HA state of the guests that HA leaves on the dead node, by VMID."""
 
     @property
     def node(self) -> str:
@@ -98,6 +103,17 @@ class Recovery(Report):
     def other_records(self) -> list[WorkRecord]:
         """Return the records of all other unfinished work."""
         return [record for record in self.session.retry(self.records.all) if record.title != self.record.title]
+
+    @property
+    def lender(self) -> Lender:
+        return Lender(self.records, None if self.check else self.require_lease, self.report, host=self.shell.host)
+
+    def give_back(self, loans: Iterable[Loan], *, is_ending: bool = False) -> Returns:
+        """Give loans back where that is safe now, and forget those of this recovery that are settled."""
+        returns = give_back(self.lender, loans, own=self.record, is_ending=is_ending, tolerated=(FROM_HA, FAILBACK_OFF))
+        self.result.changed |= bool(returns.given)
+        self.save(flags=without_loans(self.record.flags, (loan for loan in returns.settled if loan.work == KIND)))
+        return returns
 
     def review_debts(self) -> None:
         """Forget the guests that were deleted. Without a quorum nothing can be written, and nothing is started."""

@@ -13,12 +13,14 @@ from ...api.errors import ApiError, Lost, TaskFailed
 from ...common.ignoring import ignoring
 from ...common.quantity import format_count, format_short_list
 from ...model.cluster.resources import Guest
-from ...model.records.record import RecordedGuest
-from ...model.records.recovery import awaited_jobs, held_jobs, holding_recovery_node, unsaved_copies, with_holder
+from ...model.records.record import HELD, RecordedGuest
+from ...model.records.recovery import awaited_jobs, holding_recovery_node, unsaved_copies, with_holder
 from ...model.replication.jobs import ReplicationJob
 from ...model.verdicts.replica import judge_replica
+from ...planning.loans.loan import held_jobs, loans_of_kind
 from ...planning.recovery.plan import Rescue
 from ...planning.replication.replica_set import JobChange, effective_jobs
+from ..loans.give_back import give_back
 from ..replication.writes import write_job_change
 from .context import Recovery
 from .finder import DiskFinder
@@ -97,7 +99,11 @@ def change_job(run: Recovery, before: ReplicationJob | None, after: ReplicationJ
     if not run.check:
         run.require_lease()
         write_job_change(run.session, change, "keep")
-    others = (job for job in run.state.replication_jobs if job.id != change.job.id)
+    _note_job(run, change.job.id, after)
+
+
+def _note_job(run: Recovery, job_id: str, after: ReplicationJob | None) -> None:
+    others = (job for job in run.state.replication_jobs if job.id != job_id)
     run.state = replace(run.state, replication_jobs=(*others, *filter(None, [after])))
     run.result.changed = True
 
@@ -111,14 +117,19 @@ def release(run: Recovery, nodes: Collection[str]) -> list[ReplicationJob]:
     jobs = [job for job in all_jobs if job.target in nodes and job.source in nodes]
     blocked = _prepare_for_replication(run, nodes, jobs)
     run.save(unsaved=[copy for copy in unsaved_copies(run.record) if copy.node not in nodes or copy in blocked])
+    jobs = [job for job in jobs if RecordedGuest(job.guest, job.target) not in blocked]
+    due = {job.id for job in jobs} & held
+    kept = set()
+    if not run.check:
+        returns = give_back(run.lender, (loan for loan in loans_of_kind(run.record, HELD) if loan.subject in due))
+        run.result.failures += returns.sentences(with_commands=False)
+        kept = {loan.subject for loan in returns.kept}
     for job in jobs:
-        if RecordedGuest(job.guest, job.target) in blocked:
-            continue
-        if job.id in held:
+        if job.id in due - kept:
             if job.disabled or holding_recovery_node(job):
-                change_job(run, job, replace(with_holder(job, ""), disabled=False))
+                _note_job(run, job.id, replace(with_holder(job, ""), disabled=False))
             resumed.append(job)
-        elif holding_recovery_node(job) == run.node:
+        elif job.id not in due and holding_recovery_node(job) == run.node:
             change_job(run, job, with_holder(job, ""))
     ids = {job.id for job in resumed}
     run.save(held=held - ids, awaited=awaited_jobs(run.record) | ids if run.request.state == "returned" else None)

@@ -14,9 +14,9 @@ from ...api.task_list import (
     guest_history,
 )
 from ...model.guests.guest_config import GuestConfig
-from ...model.records.recovery import held_jobs
 from ...model.verdicts.replica import dataset_of
 from ...model.zfs.datasets import Dataset, NodeDatasets
+from ...planning.loans.loan import held_jobs
 from ...planning.recovery.live_move import are_of_one_time, end_of_move
 from ...planning.recovery.shutdown import PastTask
 from .context import Recovery

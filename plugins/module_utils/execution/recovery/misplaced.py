@@ -20,9 +20,10 @@ from ...common.quantity import join_with_and
 from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import config_path
 from ...model.ha.ha_config import allowed_nodes
-from ...model.records.recovery import local_disks, taken_from_ha
+from ...model.records.recovery import local_disks
 from ...model.replication.replica_failure import load_key_command
 from ...model.state import ClusterState
+from ...planning.loans.loan import taken_from_ha
 from ...planning.recovery.misplaced import Misplaced, has_own_data, jobs_that_forgot
 from ...planning.recovery.plan import Casualty
 from .context import Recovery

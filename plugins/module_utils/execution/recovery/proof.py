@@ -8,12 +8,12 @@ from collections.abc import Iterable
 from functools import partial
 
 from ...api.errors import Blocked, NoQuorum
+from ...api.quorum import has_quorum
 from ...common.propstring import natural_sort_key
 from ...common.quantity import join_with_and, singular_or_plural
 from ...model.cluster.votes import QUORUMTOOL
 from ...work.engine import wait
 from ..node.life import sign_of_life, still_alive_error
-from ..node.quorum import has_quorum
 from .context import Recovery
 
 WITNESSES = 2

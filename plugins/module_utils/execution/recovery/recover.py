@@ -20,7 +20,8 @@ from ...model.cluster.resources import Guest
 from ...model.moves.mapped_devices import wanted_device_counts
 from ...model.records.left_behind import failback_command
 from ...model.records.record import RecordedGuest, format_utc
-from ...model.records.recovery import held_jobs, recover_node_command, unsaved_copies
+from ...model.records.recovery import recover_node_command, unsaved_copies
+from ...planning.loans.loan import held_jobs
 from ...planning.recovery.ha import guests_with_failback, stuck_manager_messages
 from ...planning.recovery.misplaced import Misplaced, with_guests_on
 from ...planning.recovery.plan import Casualty, Rescue, RescuePlanner, RescuePolicy
@@ -39,6 +40,7 @@ from .finder import DiskFinder
 from .ha import await_recovery, give_back_to_ha
 from .live_moves import with_live_moves
 from .misplaced import guests_ha_may_misplace, move_back_to_dead_node
+from .parked import find_parked, owed_by_upgrade, plan_without_ha, take_parked
 from .proof import require_fit_to_fence, require_off, require_quorum
 from .receivers import WaitingReceivers
 from .redundancy import restore_redundancy
@@ -63,7 +65,9 @@ def recover(run: Recovery) -> None:
         result.headline = f"{node} is online again."
     result.failures += stuck_manager_messages(run.state)
     ha_works = not result.failures
-    items = _decide_starts(run, run.read_configs(run.state.guests_on(node) if dead else ()))
+    owed = owed_by_upgrade(run) if dead else set()
+    run.parked = find_parked(run, owed) if dead else {}
+    items = _decide_starts(run, run.read_configs(run.state.guests_on(node) if dead else ()), {*owed, *run.parked})
     _fill_in_guest_names(run, [item.guest for item in items])
     taken_by_ha = dead and len(items) < len(run.state.guests_on(node))
     if dead:
@@ -71,6 +75,7 @@ def recover(run: Recovery) -> None:
     else:
         misplaced = []
         move_guests_to_their_disks(run)
+    plan_without_ha(run, run.parked)
     rescues = _rescue(run, items, misplaced)
     if run.request.fencing == "planned":
         return
@@ -184,6 +189,7 @@ def _rescue(
     stuck = move_back_to_dead_node(
         run, [movable[rescue.guest.vmid] for rescue in planned if rescue.guest.vmid in movable], before
     )
+    stuck |= take_parked(run, planned)
     planned = [rescue for rescue in planned if rescue.guest.vmid not in stuck]
     _start_in_rounds(run, planned, receivers.safe_to_start(owed))
     if node in run.state.offline:
@@ -302,11 +308,15 @@ def _waiting_for_quorum(run: Recovery) -> list[Casualty]:
     return [item for item in run.read_configs(stopped) if item.config.onboot]
 
 
-def _decide_starts(run: Recovery, items: Sequence[Casualty]) -> list[Casualty]:
-    """Return the guests with whether each was running and whether it is to be started."""
+def _decide_starts(run: Recovery, items: Sequence[Casualty], rebooting: Collection[int]) -> list[Casualty]:
+    """Return the guests with whether each was running and whether it is to be started.
+
+    :param rebooting: the guests that were only shut down for a reboot of the node.
+    """
     known = were_running(run.session, [item.guest for item in items], run.result.died_at)
     # Statistics grow coarser with time, and the others forget the tasks of the node.
     known |= {debt.vmid: True for debt in run.record.stopped}
+    known |= dict.fromkeys(rebooting, True)
     found = []
     for item in items:
         ran = known[item.guest.vmid]

@@ -12,11 +12,12 @@ from functools import partial
 
 from ...api import read
 from ...common.quantity import format_short_list
-from ...model.records.recovery import held_jobs, with_holder
+from ...model.records.recovery import with_holder
 from ...model.replication.jobs import ReplicationJob
 from ...model.state import ClusterState
 from ...model.verdicts.replica import dataset_of, judge_replica, replicated_disks, volumes_on_target
 from ...model.zfs.datasets import Dataset, lacking_space
+from ...planning.loans.loan import held_jobs
 from . import holds
 from .context import Recovery
 from .replicas import await_copies, with_evidence

@@ -12,13 +12,14 @@ from functools import partial
 from ...api import read
 from ...api.errors import ApiError, Blocked
 from ...common.quantity import format_count, format_short_list
-from ...model.records.recovery import held_jobs, recover_node_command, unsaved_copies
+from ...model.records.recovery import recover_node_command, unsaved_copies
+from ...planning.loans.loan import held_jobs
 from ...planning.recovery.leftovers import references_to_node, two_node_warning
 from ..node.ceph import read_ceph_of
 from . import holds
 from .context import Recovery
 from .finder import DiskFinder
-from .ha import give_back_to_ha
+from .ha import give_back_to_ha, give_failback_back
 from .misplaced import find_misplaced
 from .receivers import WaitingReceivers
 from .redundancy import restore_redundancy
@@ -74,6 +75,7 @@ def retire_node(run: Recovery) -> None:
         result.headline = f"{verb} {format_count(len(removed), 'replication job')} to {node}."
     else:
         result.headline = f"No replication job to {node} was removed."
+    give_failback_back(run)
     run.note_held_jobs()
     kinds = sorted({mapping.kind for mapping in run.state.mappings})
     mappings = {kind: session.retry(partial(session.get, f"/cluster/mapping/{kind}")) for kind in kinds}

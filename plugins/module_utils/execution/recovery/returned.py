@@ -15,14 +15,16 @@ from ...checks.replication import HELD
 from ...common.quantity import format_short_list, singular_or_plural
 from ...model.cluster.resources import Guest
 from ...model.records.record import cordoned_nodes
-from ...model.records.recovery import awaited_jobs, held_jobs, holding_recovery_node, unsaved_copies
+from ...model.records.recovery import awaited_jobs, holding_recovery_node, unsaved_copies
 from ...model.replication.jobs import ReplicationJob
 from ...model.verdicts.pending_undo import deferred_returns
+from ...planning.loans.loan import held_jobs
 from ...work.report import SILENT
 from ..executor.several import migrate_all
 from ..move.policy import resolve_placement
 from . import holds
 from .context import Recovery
+from .ha import give_back_to_ha, give_failback_back
 from .receivers import WaitingReceivers
 from .replicas import await_copies
 from .reunion import move_guests_to_their_disks
@@ -94,6 +96,8 @@ def reintegrate_node(run: Recovery) -> None:
         if guest.vmid in obstacles:
             run.result.of(guest).problem = obstacles[guest.vmid]
     _move_home(run, [guest for guest in homeward if guest.vmid not in obstacles])
+    give_back_to_ha(run)
+    give_failback_back(run)
     left = {guest.vmid for guest in away if guest.vmid not in chosen or run.result.of(guest).problem}
     run.save(
         away=[debt for debt in run.record.away if debt.vmid in left],

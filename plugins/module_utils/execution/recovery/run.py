@@ -14,14 +14,17 @@ from ...api.session import Session
 from ...common.quantity import and_more, format_short_list
 from ...common.spelling import match_ignoring_case
 from ...model.cluster.resources import Node, Resources
-from ...model.records.record import WorkRecord
-from ...model.records.recovery import KIND, held_jobs, holding_recovery_node, taken_from_ha, with_holder
+from ...model.records.record import HELD, WorkRecord
+from ...model.records.recovery import KIND, holding_recovery_node, with_holder
 from ...model.state import ClusterState
 from ...model.verdicts.final_state import GuestStart, describe_failed_guests
+from ...planning.loans.loan import held_jobs, loans_of
 from ...planning.replication.replica_set import JobChange
 from ...work.record import Records
 from ...work.report import SILENT, Report
 from ..guest.closing import close_run
+from ..loans.give_back import still_owed
+from ..loans.note import hand_over
 from ..locate import find_node
 from ..node.host import Host
 from ..node.last_seen import was_member
@@ -78,7 +81,7 @@ def _run_recovery(
     if request.state == "recovered":
         state = _with_removed_nodes(state)
     seen = Resources(state.guests, state.nodes)
-    records = Records(session, place=request.record)
+    records = Records(session, place=request.record, needs_quorum=False)
     node = match_ignoring_case(request.node, [item.name for item in state.nodes])
     record = session.retry(lambda: records.find(KIND, node))
     jobs = [job for job in state.replication_jobs if node in (job.source, job.target)]
@@ -176,7 +179,9 @@ def _abandon(recovery: Recovery) -> None:
     jobs = [job for job in recovery.state.replication_jobs if holding_recovery_node(job) == node]
     if not (record.since or record.problem or jobs):
         return
+    owed = still_owed(recovery.records, loans_of(record))
     if not recovery.check:
+        result.warnings += hand_over(recovery.records, [loan for item in owed for loan in item.loans])
         with recovery.records.acquire(KIND, node, take_over=recovery.request.take_over, discard=True) as lease:
             for job in jobs:
                 write_job_change(recovery.session, JobChange(job, with_holder(job, "")))
@@ -189,11 +194,9 @@ def _abandon(recovery: Recovery) -> None:
             f"These replication jobs stay disabled: {', '.join(disabled)}. Enabling one (pvesr enable ID, or the role"
             f" replication), or migrating its guest to {node}, overwrites what {node} wrote last."
         )
-    if services := taken_from_ha(record):
-        commands = " && ".join(f"ha-manager set {sid} --state {state}" for sid, state in services.items())
-        result.notes.append(
-            f"HA may still ignore {format_short_list(list(services))}. To end that, run on a node: {commands}"
-        )
+    for item in owed:
+        if item.loans[0].kind != HELD:
+            result.notes += replace(item, objection=None).sentences()
     if record.stopped:
         vmids = format_short_list([str(debt.vmid) for debt in record.stopped], 100)
         result.notes.append(f"These guests were not started: {vmids}.")

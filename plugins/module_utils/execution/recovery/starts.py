@@ -13,7 +13,7 @@ from ...api.errors import PermissionDenied, TaskFailed
 from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import config_path
 from ...model.records.record import RecordedGuest
-from ...model.records.recovery import taken_from_ha
+from ...planning.loans.loan import taken_from_ha
 from ...planning.recovery.plan import Casualty
 from ...work.steps import ClusterSteps, Steps
 from ..guest.boot import container_command

@@ -7,8 +7,8 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 from ...api.errors import ApiError, Blocked
+from ...api.quorum import has_quorum
 from ...api.session import Session
-from ..node.quorum import has_quorum
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

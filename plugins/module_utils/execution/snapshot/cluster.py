@@ -22,7 +22,14 @@ from ...model.cluster.options import parse_cluster_options
 from ...model.cluster.resources import Guest
 from ...model.cluster.votes import parse_votes
 from ...model.guests.backup import parse_backup_job
-from ...model.ha.ha_config import HaResource, HaRule, parse_groups_as_rules, parse_ha_resource, parse_ha_rule
+from ...model.ha.ha_config import (
+    HaResource,
+    HaRule,
+    may_be_groups,
+    parse_groups_as_rules,
+    parse_ha_resource,
+    parse_ha_rule,
+)
 from ...model.ha.manager import HaStatus, parse_ha_status, sees_quorum
 from ...model.network.interfaces import parse_vnet, parse_zone
 from ...model.records.left_behind import recorded_leftovers
@@ -301,9 +308,7 @@ class ClusterReading:
         if rows is None:
             return
         found = self.reader.get("ha", "/cluster/ha/rules", absent=_GROUPS)
-        rules: Iterable[HaRule]
-        if found is _GROUPS:
+        rules: Iterable[HaRule] = () if found is _GROUPS else [parse_ha_rule(row) for row in found or ()]
+        if found is _GROUPS or (may_be_groups(rules) and any(resource.group for resource in self._resources)):
             rules = parse_groups_as_rules(self.reader.get("ha", "/cluster/ha/groups") or (), self._resources)
-        else:
-            rules = [parse_ha_rule(row) for row in found or ()]
         self._fields["ha_rules"] = tuple(sorted(rules, key=lambda rule: rule.id))

@@ -20,7 +20,7 @@ from ...model.state import ClusterState
 from ...planning.placement.plan import Fate, Plan, StepKind
 from ...planning.placement.policy import Pinned, Policy
 from ..drain.prepare import require_privileges_for
-from ..executor.ha_rules import require_right_to_relax
+from ..loans.ha_rules import require_right_to_relax
 from ..node.ready import NODE_CHECKS, fault_problems, faults_of
 from ..node.restart import require_no_unlisted_guests
 from ..rights import read_rights

@@ -16,7 +16,7 @@ from .run import UpgradeRun
 AFTER_ROUND = "round"
 AT_END = {
     "qemu": moves.plan_new_qemu,
-    "apart": moves.plan_apart_again,
+    "apart": moves.plan_for_ha,
     "homing": moves.plan_homing_at_end,
     "protection": moves.plan_protection,
     "placement": moves.plan_placement,

@@ -10,20 +10,22 @@ from ...api.errors import ApiError, Blocked, Invalid, MobilityError, TaskFailed,
 from ...common.ignoring import ignoring, log_ignored
 from ...common.quantity import format_count, format_short_list
 from ...compat.upgrade import is_unfinished_state
+from ...model.records.record import BALANCER_OFF, FAILBACK_OFF, FROM_HA, RULE_DISABLED
 from ...model.software.hypervisor import format_versions
 from ...planning.upgrade.next_step import may_be_released
 from ...planning.upgrade.progress import NodeStep, UpgradeProgress
 from ...work.owner import NotOwner
 from ...work.record import Lease
-from ..executor.ha_rules import still_disabled_warnings
 from ..guest.changes import describe_changes, read_isos, undo_changes
+from ..loans.give_back import still_owed
+from ..loans.note import hand_over
 from ..power.recorded import start_left_off
-from . import batches, canary, drain_hooks, guests, ha_stayers, homes, lock_pool, moves, service, staying, versions
+from . import batches, canary, drain_hooks, guests, homes, loans, lock_pool, moves, service, staying, versions
 from .baseline import require_healthy_as_before
 from .effect import describe_old_code
 from .journal import read_journal, writable, write_journal
 from .node_health import require_health_restored
-from .readiness import probe_node, window_of
+from .readiness import window_of
 from .round import release_unfinished_node
 from .run import KIND, UpgradeRun, UpgradeTask, place_of_failure, progress_of
 from .start import Operator
@@ -43,8 +45,7 @@ def complete(run: UpgradeRun, began: int) -> None:
         return
     for purpose in batches.AT_END:
         batches.move_all(run, purpose, began)
-    if disabled := still_disabled_warnings(run.session, run.lease.record):
-        raise Blocked(" ".join(disabled))
+    _give_back_the_rest(run)
     moves.warn_of_unrestored_guests(run)
     moves.settle_changes(run)
     if run.lease.record.away:
@@ -56,6 +57,19 @@ def complete(run: UpgradeRun, began: int) -> None:
         lock_pool.unlock(run.task)
     progress.complete = True
     run.save()
+
+
+def _give_back_the_rest(run: UpgradeRun) -> None:
+    """Give back what a finished upgrade still holds, and leave the rest to the administrator.
+
+    :raises Blocked: an HA rule stays disabled.
+    """
+    returns = loans.give_back(run)
+    for item in returns.owed:
+        if item.loans[0].kind == RULE_DISABLED:
+            raise Blocked(" ".join(item.sentences(with_commands=False)))
+    if notes := [*returns.sentences(), *hand_over(run.task.records, returns.kept)]:
+        run.warn(list(run.progress.nodes)[-1], " ".join(notes))
 
 
 def save_versions(task: UpgradeTask, operator: Operator) -> dict[str, Any]:
@@ -72,10 +86,7 @@ def save_versions(task: UpgradeTask, operator: Operator) -> dict[str, Any]:
 
 
 def explain_stop(run: UpgradeRun, error: MobilityError) -> None:
-    """Give back to HA what is safe. Add to the error and to the report what is still held, and how to continue."""
-    for name in run.progress.open:
-        with ignoring(MobilityError):
-            ha_stayers.give_back(run, name)
+    """Add to the error and to the report what is still held, and how to continue."""
     error.is_refusal = False
     parts = [error.message]
     with ignoring(MobilityError):
@@ -87,6 +98,8 @@ def explain_stop(run: UpgradeRun, error: MobilityError) -> None:
                 parts.append(f"{name} is in service.")
             elif node.failure:
                 parts.append(f"{name} is in service again; nothing was installed on it.")
+        for item in still_owed(run.task.records, loans.borrowed(run, [FAILBACK_OFF, BALANCER_OFF])):
+            parts += [f"Until the upgrade goes on, {what}." for what in item.advice]
     error.message = "\n".join([*parts, f"The upgrade has stopped. Run this again to resume it. {ABANDON}"])
     run.journal["stopped"] = " ".join(error.message.splitlines())
     with ignoring(MobilityError):
@@ -94,7 +107,7 @@ def explain_stop(run: UpgradeRun, error: MobilityError) -> None:
 
 
 def close(task: UpgradeTask, began: int) -> dict[str, Any]:
-    """End this run, however it went, and return the journal for the report."""
+    """End this run, however it went, and return the journal for the report. The result fails if that report does."""
     record = task.record()
     if record is None and not task.check:
         task.records.tidy()
@@ -121,7 +134,8 @@ def close(task: UpgradeTask, began: int) -> dict[str, Any]:
         run.note(name, state=state, before=node.before, after=node.after, rebooted=rebooted, **why)
     waiting = [name for name, node in progress.nodes.items() if node.step is not NodeStep.DONE]
     journal["paused"] = ""
-    if not (progress.complete or journal["stopped"]):
+    has_failed_before = bool(journal["stopped"])
+    if not (progress.complete or has_failed_before):
         why_closed = window_of(run.task, began).closed(len(journal["started"]), run.task.records.now())
         if why_closed and not progress.open:
             journal["paused"] = (
@@ -144,7 +158,12 @@ def close(task: UpgradeTask, began: int) -> dict[str, Any]:
         # Without quorum nothing can be written. The report matters more, and the lease runs out by itself.
         with ignoring(ApiError):
             run.lease.release()
-    return {"journal": journal, "finished": progress.complete, "remaining": waiting}
+    result = {"journal": journal, "finished": progress.complete, "remaining": waiting}
+    if journal["stopped"]:
+        # A step that has failed has printed the whole message.
+        error = TaskFailed(f"The upgrade has failed {journal['failed']}." if has_failed_before else journal["stopped"])
+        result |= {"failed": True, "msg": error.message, "failure": error.failure()}
+    return result
 
 
 def abandon(task: UpgradeTask) -> dict[str, Any]:
@@ -167,9 +186,11 @@ def abandon(task: UpgradeTask) -> dict[str, Any]:
     with ignoring(TaskFailed):
         # The guests that ran before and do not run now are listed below.
         start_left_off(run.session, run.lease, task.report)
-    left = [text for name in run.progress.open for text in _release_or_advise(run, name)]
-    if any(node.ha_states for node in run.progress.nodes.values()):
-        run.save()
+    unproven = {name: why for name in run.progress.open if (why := _release(run, name))}
+    returns = loans.give_back(run, is_ending=True, tolerant=True)
+    left = [text for name, why in unproven.items() for text in _advise(run, name, why)]
+    left += [text for item in returns.owed if item.loans[0].node not in unproven for text in item.sentences()]
+    if any(loan.kind == FROM_HA for loan in returns.kept):
         run.lease.release()
         why = "The upgrade keeps its record, because it cannot give all guests back to HA yet."
         raise TaskFailed("\n".join([why, *left, "Then run this again."]), changed=True, left=left)
@@ -177,7 +198,8 @@ def abandon(task: UpgradeTask) -> dict[str, Any]:
     left += [
         f"{guest.label} ran before and is {guest.status} on {guest.node}." for guest in guests.unexpectedly_down(run)
     ]
-    where = {guest.vmid: guest.node for guest in task.resources().guests}
+    by_ha = {loan.subject for loan in returns.given if loan.kind == FAILBACK_OFF}
+    where = {guest.vmid: guest.node for guest in task.resources().guests if guest.sid not in by_ha}
     if away := [f"{vmid} ({home})" for vmid, home in homes.homes_of_absent_guests(run, where).items()]:
         count = format_count(len(away), "guest")
         left.append(f"Not migrated back to the node in parentheses: {count}, {format_short_list(away, 30)}.")
@@ -193,8 +215,7 @@ def abandon(task: UpgradeTask) -> dict[str, Any]:
         left.append(f"The hook after_drain runs next for {name}, with the guests {', '.join(map(str, vmids))}.")
     left += drain_hooks.describe_pending_hooks(task, run.progress)
     left += describe_old_code(run)
-    moves.enable_owed_rules(run)
-    left += still_disabled_warnings(run.session, run.lease.record, giving_up=True)
+    left += hand_over(task.records, returns.kept)
     if run.progress.marked:
         lock_pool.unlock(task)
     result = _report_given_up(task, left)
@@ -210,8 +231,8 @@ def _only_checks_are_left(progress: UpgradeProgress, name: str) -> bool:
     return (restarting or node.step is NodeStep.VERIFY) and "after" not in progress.hooks
 
 
-def _release_or_advise(run: UpgradeRun, name: str) -> list[str]:
-    """Return the node to service, or else return what its administrator has to do."""
+def _release(run: UpgradeRun, name: str) -> str:
+    """Return the node to service, or else return why that is not possible."""
     node = run.progress.nodes[name]
     try:
         if _only_checks_are_left(run.progress, name):
@@ -223,20 +244,13 @@ def _release_or_advise(run: UpgradeRun, name: str) -> list[str]:
     except NotOwner:
         raise
     except MobilityError as error:
-        why = error.message
-    else:
-        run.task.report.say(f"{name} is in service again.")
-        return []
-    with ignoring(MobilityError):
-        ha_stayers.give_back(run, name)
-        if node.boot_options:
-            # HA may have recovered such a guest from the node.
-            service.restore_onboot(run, name)
-    # Neither of these undo steps brings a guest to the node.
-    if probe_node(run.task, name).booted_at:
-        for undo in (service.restore_onboot, service.clear_noout):
-            with ignoring(MobilityError):
-                undo(run, name)
+        return error.message
+    run.task.report.say(f"{name} is in service again.")
+    return ""
+
+
+def _advise(run: UpgradeRun, name: str, why: str) -> list[str]:
+    """Return what the administrator has to do for a node that stays out of service."""
     held = service.pending_undo_commands(run, name)
     return [
         f"{name} was not returned to service. {why} Check it (dpkg --audit, pveversion -v) before it gets guests.",

@@ -17,8 +17,10 @@ from ...common.ignoring import ignoring
 from ...common.quantity import format_short_list
 from ...model.cluster.resources import Guest
 from ...model.cluster.task_types import Reach, reach_of
+from ...model.ha.maintenance import parse_maintenance
+from ...model.records.record import MAINTENANCE_MODE
 from ...planning.upgrade.progress import NodeStep
-from . import service, staying
+from . import loans, service, staying
 from .baseline import require_healthy_as_before
 from .run import UpgradeRun
 
@@ -67,7 +69,7 @@ class _Starter:
         if reboot_is_ahead and self.waited_s < self._slowest_shutdown_s(name):
             return
         guests = [guest for guest in run.task.resources().guests if guest.vmid in vmids]
-        obstacles = _obstacles(run, guests)
+        obstacles = _obstacles(run, name, guests, reboot_is_ahead)
         self._name_those_that_stay_off(name, [guest for guest in guests if guest.vmid in obstacles], obstacles)
         if free := [guest for guest in guests if guest.vmid not in obstacles]:
             _start(run, name, free, reboot_is_ahead)
@@ -105,13 +107,14 @@ def _is_back(run: UpgradeRun, name: str) -> bool:
     return False
 
 
-def _obstacles(run: UpgradeRun, guests: list[Guest]) -> dict[int, str]:
+def _obstacles(run: UpgradeRun, name: str, guests: list[Guest], reboot_is_ahead: bool) -> dict[int, str]:
     """Return by VMID why guests cannot be started now."""
     tasks = cluster_tasks(run.session.get).running()
     busy = {task.vmid for task in tasks if reach_of(task.type, task.id) is not Reach.NONE}
     locked = [guest.vmid for guest in guests if guest.lock or guest.vmid in busy]
     found = dict.fromkeys(locked, "before the task that works on it has ended")
-    found |= {guest.vmid: "in HA maintenance mode" for guest in guests if guest.managed}
+    if any(guest.managed for guest in guests) and (why := _why_maintenance_stays(run, name, reboot_is_ahead)):
+        found |= {guest.vmid: f"in HA maintenance mode, which {why}" for guest in guests if guest.managed}
     return dict.fromkeys(_clients_of(run, found), "without the guest that serves its storage") | found
 
 
@@ -126,6 +129,18 @@ def _clients_of(run: UpgradeRun, servers: Collection[int]) -> set[int]:
         clients = found
 
 
+def _why_maintenance_stays(run: UpgradeRun, name: str, reboot_is_ahead: bool) -> str:
+    """Return why the maintenance mode of a node must not end now; empty if it may, or is off."""
+    state = parse_maintenance(run.session.get("/cluster/ha/status/manager_status"), name)
+    if not state.requested:
+        return ""
+    if not run.progress.nodes[name].maintenance:
+        return "somebody else has turned on"
+    if not reboot_is_ahead:
+        return "lasts until the node has passed all checks"
+    return "keeps other guests from returning before the reboot" if state.to_return else ""
+
+
 def _start(run: UpgradeRun, name: str, guests: list[Guest], reboot_is_ahead: bool) -> None:
     node = run.progress.nodes[name]
     vmids = {guest.vmid for guest in guests}
@@ -136,5 +151,7 @@ def _start(run: UpgradeRun, name: str, guests: list[Guest], reboot_is_ahead: boo
         run.save()
     else:
         run.say(name, f"is back, so the upgrade starts {labels} while another node has to wait")
+    if any(guest.managed for guest in guests):
+        loans.give_back(run, [MAINTENANCE_MODE], released=[name])
     if failure := service.start_guests(run, [name], but=_shut_down_for(run, name) - vmids):
         run.say(name, failure, "yellow")

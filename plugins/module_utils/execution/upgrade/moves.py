@@ -9,12 +9,14 @@ from dataclasses import replace
 from typing import Any
 
 from ...api.errors import Blocked, MobilityError, TaskFailed
+from ...checks.finding import block
+from ...checks.pinned import STAYING_IS_SHORTER
 from ...checks.placement import describe_broken, describe_violation
 from ...checks.protection import report_unprotected
 from ...common.grouped import group_by_key
 from ...common.propstring import natural_sort_key
 from ...common.quantity import format_count, format_duration, format_short_list, format_size
-from ...model.records.record import merge_recorded_guests, planned_memory
+from ...model.records.record import FAILBACK_OFF, RULE_DISABLED, merge_recorded_guests, planned_memory
 from ...model.state import ClusterState
 from ...model.verdicts.protection import RUNNING
 from ...planning.placement.home import required_returns
@@ -27,15 +29,15 @@ from ...planning.upgrade.progress import NodeStep, Reboot
 from ...work.report import Report, Row
 from ..drain import drain
 from ..drain.request import from_options
-from ..executor.ha_rules import enable_rules, rules_to_reenable
 from ..executor.trial import TriedQemu
 from ..guest.changes import describe_changes, undo_changes
 from ..guest.debts import debts_for_departures
+from ..loans.ha_rules import rules_to_reenable
 from ..move.policy import resolve_placement
 from ..move.thin_space import add_up_thin_space
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
 from ..snapshot.link_speeds import with_link_speeds
-from . import ha_stayers, staying
+from . import loans, service, staying
 from .effect import old_vms
 from .homes import homes_of_absent_guests
 from .meanwhile import guests_running_if_long
@@ -43,6 +45,8 @@ from .readiness import wait_for_moves, wait_for_tasks, wait_until_listed
 from .request import GUESTS_CHECK
 from .run import UpgradeRun
 from .serving import proofs_of
+
+_AS_PLANNED = block(STAYING_IS_SHORTER, "the plan of this upgrade keeps it on its node", "see that plan for the reason")
 
 
 class _RoundReport(Report):
@@ -68,11 +72,13 @@ class _RoundReport(Report):
 def drain_nodes(run: UpgradeRun, names: Sequence[str], plan: Plan | None) -> None:
     """Move the guests of the nodes as planned. Without a plan, plan for each node now."""
     if plan is not None:
-        for step in (step for step in plan.steps if step.node in names):
-            ha_stayers.take(run, step.node, [move.guest for move in plan.moves_of(step) if move.steered])
+        steps = [step for step in plan.steps if step.node in names]
+        stays = {stay.guest for step in steps for stay in plan.stays_of(step.number, Fate.STOP)}
+        guests = run.task.resources().guests if stays else ()
+        if managed := [guest for guest in guests if guest.vmid in stays and guest.managed]:
+            service.pause_ha_balancer(run, managed[0].node)
         try:
-            with ha_stayers.giving_back(run, names, is_over=False):
-                _drain(run, names, plan=as_one_step(plan, [step for step in plan.steps if step.node in names]))
+            _drain(run, names, plan=as_one_step(plan, steps))
             return
         except TaskFailed as error:
             if error.details.get("casualties") or any(row.get("cancelled") for row in error.details.get("moves", ())):
@@ -111,20 +117,41 @@ def note_moves_by_ha(run: UpgradeRun, names: Sequence[str]) -> None:
 
 
 def plan_homing_after_round(run: UpgradeRun) -> list[Batch]:
-    """Plan the moves after a round: home with ``homing=each``, or else apart for disabled HA rules."""
+    """Plan the moves after a round: home with ``homing=each``, or else those that HA's settings wait for."""
     homing = _plan_homing(run) if run.progress.choices.homing is Homing.EACH else []
-    return homing or plan_apart_again(run)
+    return homing or plan_for_ha(run)
 
 
-def plan_apart_again(run: UpgradeRun) -> list[Batch]:
+def plan_for_ha(run: UpgradeRun) -> list[Batch]:
+    """Plan the moves after which failback and disabled HA rules can be given back."""
+    give_ha_settings_back(run)
+    return _plan_failbacks(run) or _plan_apart_again(run)
+
+
+def _plan_failbacks(run: UpgradeRun) -> list[Batch]:
+    """Plan the return of the guests whose failback is off to their nodes, as far as these are finished."""
+    sids = {loan.subject for loan in loans.borrowed(run, [FAILBACK_OFF])}
+    if not sids:
+        return []
+    where = {guest.vmid: guest.node for guest in run.task.resources().guests if guest.sid in sids}
+    waiting = {name for name, node in run.progress.nodes.items() if node.step is not NodeStep.DONE}
+    homes = {vmid: home for vmid, home in homes_of_absent_guests(run, where).items() if home not in waiting}
+    if not homes:
+        return []
+    state, policy = _read_state_when_idle(run, homes)
+    plan = plan_required_returns(state, homes, policy)
+    row, heading = _homing_row_name(run, 1) + " preferred", "Migrating guests back to their preferred nodes"
+    return _batches_of_return(plan, row, heading) if plan.moves else []
+
+
+def _plan_apart_again(run: UpgradeRun) -> list[Batch]:
     """Plan the moves that give the guests of disabled HA rules nodes of their own again."""
-    enable_owed_rules(run)
     if not (rules := rules_to_reenable(run.session, run.lease.record)):
         return []
     homes = run.lease.record.homes
     state, policy = _read_state_when_idle(run, homes)
     # HA may have brought a guest back meanwhile.
-    enable_owed_rules(run)
+    give_ha_settings_back(run)
     heading = "Migrating guests apart again for their HA rules"
     return [
         Batch(
@@ -133,9 +160,9 @@ def plan_apart_again(run: UpgradeRun) -> list[Batch]:
     ]
 
 
-def enable_owed_rules(run: UpgradeRun) -> None:
-    """Enable the HA rules that the upgrade has disabled, where that is possible now."""
-    enable_rules(run.session, run.lease.record, lambda: run.lease, run.task.report)
+def give_ha_settings_back(run: UpgradeRun) -> None:
+    """Enable HA rules and failback again, as far as their guests are where these want them."""
+    loans.give_back(run, [RULE_DISABLED, FAILBACK_OFF])
 
 
 def plan_homing_at_end(run: UpgradeRun) -> list[Batch]:
@@ -306,7 +333,7 @@ def carry_out(run: UpgradeRun, batch: Batch) -> None:
         leaving = debts_for_departures(run.lease.records, run.lease.record, sources, lambda _vmid: None)
         run.save(away=merge_recorded_guests(run.lease.record.away, leaving))
     _run_batch(run, batch)
-    enable_owed_rules(run)
+    give_ha_settings_back(run)
     if not batch.renews:
         # A move for a placement rule or a new QEMU may lead elsewhere than home.
         targets = {move.guest: move.target for move in batch.plan.moves}
@@ -355,12 +382,15 @@ def _drain(
         for name, node in progress.nodes.items()
         if node.absence_s and node.step is not NodeStep.DONE
     }
+    kept = [vmid for name in names for vmid in progress.nodes[name].homebound if request.policy.pinned.shuts_down]
     policy = replace(
         request.policy,
         to=to,
+        homebound=dict.fromkeys(kept, _AS_PLANNED),
         absences=absences,
         returning=progress.choices.homing is not Homing.NEVER,
         upgrading=True,
+        steers=True,
         plain_reboot=staying.may_run_on(run, names) and "restart" not in run.request.hooks,
     )
     request = replace(
@@ -370,6 +400,7 @@ def _drain(
         policy=policy,
         move=replace(request.move, proofs=proofs_of(run.task)),
         plan=plan,
+        shell=run.host,
         accepts_failed_guests=GUESTS_CHECK in run.request.accept_checks,
         tried_qemu=TriedQemu(_tried_versions(run), old_processes=renews),
         journal=run.task.journal_path.with_name("upgrade-moves.jsonl"),

@@ -8,7 +8,6 @@ from typing import Any
 
 from ...api.errors import ApiError, Invalid, NodeUnreachable, TaskFailed, TimedOut
 from ...common.quantity import format_duration
-from ...model.ha.timing import HA_OVERDUE_S
 from ...model.software.hypervisor import KERNEL
 from ...planning.upgrade.next_step import next_step
 from ...planning.upgrade.progress import NodeStep
@@ -20,7 +19,7 @@ from ..packages.checklist import checklist_before_restart, is_step_to_nine
 from ..packages.run import PackageRequest
 from ..packages.run import run as run_packages
 from ..power.booting import await_ready
-from . import ha_stayers, staying
+from . import staying
 from .baseline import require_healthy_as_before
 from .effect import note_outstanding
 from .meanwhile import guests_running_if_long
@@ -149,9 +148,6 @@ def _restart_is_due(run: UpgradeRun, name: str) -> bool:
     if cluster.run(await_ready(cluster, run.stayers(name)), f"the guests of {name} to be ready to shut down"):
         _wait_until_free(run, name)
     require_modules(run, name)
-    # Users may have shut a guest down meanwhile, or given it back to HA.
-    ha_stayers.give_back(run, name, is_over=False)
-    ha_stayers.take(run, name)
     require_no_guests(run.session, name, but=node.staying)
     if node.staying and "restart" in run.request.hooks:
         staying.shut_down(run, name)
@@ -185,16 +181,15 @@ def wait_until_back(run: UpgradeRun, name: str) -> None:
     node = progress.nodes[name]
     if node.step not in (NodeStep.RESTART, NodeStep.VERIFY):
         return
-    with ha_stayers.giving_back(run, [name], is_over=False, after_s=max(node.absence_s, HA_OVERDUE_S)):
-        back = require_healthy_as_before(
-            run,
-            name,
-            ["quorum"],
-            booted_after=node.restarted_at or None,
-            version=progress.choices.goal or ("9.0" if progress.is_major(name) else None),
-            without=progress.open,
-            timeout=timeout,
-        )
+    back = require_healthy_as_before(
+        run,
+        name,
+        ["quorum"],
+        booted_after=node.restarted_at or None,
+        version=progress.choices.goal or ("9.0" if progress.is_major(name) else None),
+        without=progress.open,
+        timeout=timeout,
+    )
     why = ""
 
     def answers() -> bool:

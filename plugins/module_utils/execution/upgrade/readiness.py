@@ -15,6 +15,7 @@ from ...api.read import replication_on
 from ...api.task_list import BACKUP, TaskList
 from ...common.ignoring import ignoring
 from ...common.quantity import format_duration, format_short_list
+from ...model.ha.manager import MAY_START
 from ...planning.upgrade.next_step import NodeSeen
 from ...planning.upgrade.window import Window, parse_window
 from ...work.engine import wait
@@ -77,6 +78,22 @@ def require_dispensable(task: UpgradeTask, nodes: Collection[str], checks: Seque
         if any(row["check"] not in ("ceph", "replication") for row in refusal.details["problems"]):
             raise
         require_ready(task, checks, without=nodes, timeout=task.request.settle_timeout)
+
+
+def in_maintenance_by_operator(task: UpgradeTask, names: Collection[str]) -> list[str]:
+    """Return those of the waiting nodes that are in HA maintenance mode. They are upgraded, and stay in that mode.
+
+    :raises Blocked: HA has not emptied one. A guest that reboots with such a node stays frozen.
+    """
+    seen = task.resources()
+    found = [node.name for node in seen.nodes if node.name in names and node.online and node.maintenance]
+    for name in found:
+        if labels := [guest.label for guest in seen.guests if guest.node == name and guest.hastate in MAY_START]:
+            raise Blocked(
+                f"{name} is in HA maintenance mode, but HA has not migrated {format_short_list(labels)} away. Wait for"
+                f" that, or end maintenance mode (ha-manager crm-command node-maintenance disable {name})."
+            )
+    return found
 
 
 def retry_replication(task: UpgradeTask, nodes: Collection[str]) -> None:

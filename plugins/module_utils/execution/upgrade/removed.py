@@ -6,11 +6,12 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from ...api.errors import Invalid, MobilityError
+from ...api.errors import Invalid
 from ...common.quantity import join_with_and, singular_or_plural
+from ...model.records.record import BOOT_OPTIONS, FROM_HA, NOOUT
 from ...planning.upgrade.progress import NodeProgress, NodeStep, UpgradeChoices, UpgradeProgress
-from ...work.owner import NotOwner
-from . import ha_stayers, service
+from ..loans.note import hand_over
+from . import loans, service
 from .run import UpgradeRun, UpgradeTask
 
 
@@ -73,16 +74,11 @@ def _undo(run: UpgradeRun, name: str, node: NodeProgress) -> list[str]:
     seen = run.task.resources()
     node.onboot = frozenset(vmid for vmid in node.onboot if (guest := seen.guest(vmid)) and seen.node(guest.node))
     run.progress.nodes[name] = node
-    sentences = []
-    for undo in (ha_stayers.give_back, service.restore_onboot, service.clear_noout):
-        try:
-            undo(run, name)
-        except NotOwner:
-            raise
-        except MobilityError as error:
-            sentences.append(error.message)
+    returns = loans.give_back(run, [FROM_HA, BOOT_OPTIONS, NOOUT], released=[name], tolerant=True)
+    sentences = [error.message for error in returns.errors.values()]
     for what, command in service.pending_undo_commands(run, name).items():
         sentences.append(f"From the upgrade of {name}, {what}. Where that still applies, run: {command}")
+    sentences += hand_over(run.task.records, [loan for loan in returns.kept if loan.node == name])
     del run.progress.nodes[name]
     return sentences
 

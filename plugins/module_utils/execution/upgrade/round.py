@@ -9,10 +9,12 @@ from functools import partial
 from typing import Any
 
 from ...api.errors import Blocked, Invalid, MobilityError, TaskFailed
+from ...checks.pinned import STAYING_IS_SHORTER
 from ...common.codec import serialize
 from ...common.grouped import group_by_key
 from ...common.ignoring import ignoring
 from ...common.quantity import format_duration, format_short_list
+from ...model.records.record import FROM_HA
 from ...planning.placement.plan import Plan, Step, StepKind, parse_plan
 from ...planning.upgrade.next_step import may_be_released, next_round, next_step
 from ...planning.upgrade.progress import NodeStep
@@ -21,12 +23,14 @@ from ..node.ready import CHECKS
 from ..node.restart import require_no_guests
 from ..packages.job import FAILED_ON
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
-from . import batches, drain_hooks, guests, ha_stayers, moves, service, staying, versions
+from . import batches, drain_hooks, guests, loans, moves, service, staying, versions
 from .baseline import remember_faults, require_healthy_as_before
+from .maintenance_mode import set_maintenance
 from .meanwhile import guests_running_if_long
 from .readiness import (
     ALL_BUT_CEPH,
     RESTART_CHECKS,
+    in_maintenance_by_operator,
     probe_node,
     require_dispensable,
     require_ready,
@@ -51,7 +55,7 @@ def begin(run: UpgradeRun, began: int) -> dict[str, Any]:
     progress, plan = run.progress, None
     if not progress.open:
         plan = parse_plan(run.journal["plan"])
-        _start_round(run, _choose_round(run, plan, began))
+        _start_round(run, plan, _choose_round(run, plan, began))
     else:
         _resume_round(run)
     run.journal["planned_round"] = plan is not None
@@ -77,7 +81,7 @@ def drain_round(run: UpgradeRun) -> None:
         with run.failing(*names):
             emptied = [name for name in names if progress.nodes[name].empties]
             for name in emptied:
-                service.set_maintenance(run, name, True, check=True)
+                set_maintenance(run, name, True, check=True)
                 if drain_hooks.AFTER in run.request.hooks:
                     drain_hooks.mark_after_drain_due(run, name, drain_hooks.planned_guest_actions(run, name))
                     run.save()
@@ -103,8 +107,7 @@ def _choose_round(run: UpgradeRun, plan: Plan, began: int) -> list[Step]:
         raise Invalid(f"The plan is no longer in the journal {task.journal_path}.")
     rebooting = [step.node for step in steps if step.kind is StepKind.UPGRADE]
     wait_for_tasks(task, rebooting, all_backups=True, until=window.until)
-    # A node that is in maintenance mode before the upgrade has touched it is somebody else's.
-    require_ready(task, ["nodes"])
+    require_ready(task, ["nodes"], without=in_maintenance_by_operator(task, [step.node for step in steps]))
     if len(steps) > 1:
         steps = _steps_safe_together(run, steps)
     require_dispensable(
@@ -131,7 +134,7 @@ def _steps_safe_together(run: UpgradeRun, steps: list[Step]) -> list[Step]:
     return steps
 
 
-def _start_round(run: UpgradeRun, steps: list[Step]) -> None:
+def _start_round(run: UpgradeRun, plan: Plan, steps: list[Step]) -> None:
     """Note the state of the guests and nodes before a new round, and advance its nodes to the drain."""
     if not steps:
         return
@@ -139,6 +142,8 @@ def _start_round(run: UpgradeRun, steps: list[Step]) -> None:
     now = run.task.records.now()
     for step in steps:
         run.note(step.node, round=now, planned_s=step.seconds + step.work)
+        kept = (stay.guest for stay in plan.stays_of(step.number) if STAYING_IS_SHORTER in stay.findings)
+        run.progress.nodes[step.node].homebound = frozenset(kept)
     if run.progress.round_began:
         # What a failed round has broken was not so before.
         require_serving(run)
@@ -166,6 +171,7 @@ def _resume_round(run: UpgradeRun) -> None:
     run.save()
     if names := progress.nodes_at(NodeStep.DRAIN):
         with run.failing(*names):
+            loans.give_back(run, [FROM_HA])
             for name in names:
                 require_healthy_as_before(run, name, [], timeout=run.request.back_timeout)
             versions.require_offered(run, [name for name in names if not progress.nodes[name].modified])
@@ -209,9 +215,8 @@ def allow_restarts(run: UpgradeRun) -> None:
             progress.nodes[name].empties = True
             run.session.retry(partial(require_no_guests, run.session, name, but=progress.nodes[name].staying))
             # The operator may have ended maintenance mode after an earlier run failed.
-            if not foreseen or service.set_maintenance(run, name, True, check=True):
+            if not foreseen or set_maintenance(run, name, True, check=True):
                 service.take_out_of_service(run, [name])
-            ha_stayers.give_back(run, name, is_over=False)
             service.handle_onboot(run, name)
     if names := progress.nodes_at(NodeStep.RESTART):
         with run.failing(*names):
@@ -262,6 +267,9 @@ def end(run: UpgradeRun) -> None:
     if names := progress.nodes_at(NodeStep.SETTLE):
         with run.failing(*names):
             _verify_and_mark_done(run, names)
+    killed = run.journal.pop("killed", [])
+    if killed and not progress.failed:
+        raise TaskFailed(" ".join(killed), killed=True)
     if progress.failed:
         rows = run.journal["nodes"]
         causes = group_by_key(

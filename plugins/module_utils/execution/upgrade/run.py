@@ -21,8 +21,12 @@ from ...common.quantity import format_count, format_short_list
 from ...model.cluster.resources import Guest, Resources
 from ...model.guests.identity import Identity, Sameness
 from ...model.records.record import (
+    BALANCER_OFF,
     BOOT_OPTIONS,
+    FAILBACK_OFF,
     FROM_HA,
+    MAINTENANCE_MODE,
+    NOOUT,
     RULE_DISABLED,
     RecordFlag,
     RecordOwner,
@@ -142,15 +146,15 @@ class UpgradeRun:
         :raises NotOwner: this run no longer owns the upgrade, and may do nothing more.
         """
         nodes = self.progress.nodes
-        flags = [RecordFlag("maintenance", name) for name, node in nodes.items() if node.maintenance]
+        flags = [RecordFlag(MAINTENANCE_MODE, name) for name, node in nodes.items() if node.maintenance]
         flags += [
-            RecordFlag("noout", "" if "cluster" in node.noout else name) for name, node in nodes.items() if node.noout
+            RecordFlag(NOOUT, "" if "cluster" in node.noout else name) for name, node in nodes.items() if node.noout
         ]
         flags += [RecordFlag("onboot", str(vmid)) for node in nodes.values() for vmid in sorted(node.onboot)]
         for node in nodes.values():
             flags += [RecordFlag(FROM_HA, f"{sid} {state}") for sid, state in node.ha_states.items()]
             flags += [RecordFlag(BOOT_OPTIONS, sid) for sid in node.boot_options]
-        flags += [flag for flag in self.lease.record.flags if flag.kind == RULE_DISABLED]
+        flags += [flag for flag in self.lease.record.flags if flag.kind in (RULE_DISABLED, FAILBACK_OFF, BALANCER_OFF)]
         self.lease.save(
             step=printable_line(describe(self.progress)),
             cordoned=tuple(name for name, node in nodes.items() if node.out_of_service),

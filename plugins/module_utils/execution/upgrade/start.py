@@ -51,6 +51,7 @@ from .baseline import refuse_late_failures
 from .policy import NEEDS, require_complete_snapshot
 from .readiness import (
     ALL_BUT_CEPH,
+    in_maintenance_by_operator,
     refuse_other_work,
     require_ready,
     tasks_in_the_way,
@@ -151,7 +152,8 @@ def check(task: UpgradeTask) -> dict[str, Any]:
     found = _find_with_versions(task)
     # After the last node, none leaves any more. A cluster that has lost a node may not be able to spare another.
     if found is None or not found.progress.all_done:
-        require_ready(task, ALL_BUT_CEPH)
+        chosen = found.progress.waiting if found else task.request.choices.nodes
+        require_ready(task, ALL_BUT_CEPH, without=in_maintenance_by_operator(task, chosen) if len(chosen) == 1 else ())
     progress = (found or _new_upgrade(task)).progress
     roles.warn_of_roles_at_risk(task, major=progress.choices.major)
     return {"versions": {node.name: progress.versions_for(node.name) for node in task.resources().nodes}}

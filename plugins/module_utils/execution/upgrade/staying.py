@@ -31,6 +31,7 @@ from ..power.together import Shutdown, record_starts
 from ..selector import Selector
 from ..snapshot.collect import SnapshotParts, collect_snapshot
 from . import service
+from .maintenance_mode import set_maintenance
 from .readiness import probe_node
 from .run import UpgradeRun, UpgradeTask, progress_of
 from .serving import failing_now
@@ -56,6 +57,8 @@ def shut_down(run: UpgradeRun, *names: str) -> None:
     _require_none_failed(shutdowns.state)
     for name in names:
         _announce(run, name, run.stayers(name))
+    # HA would recover its stopped guests from a node that is away without maintenance mode.
+    service.take_out_of_service(run, [name for name in names if set_maintenance(run, name, True, check=True)])
 
 
 def shut_down_for_installation(run: UpgradeRun, names: Sequence[str]) -> None:
@@ -138,11 +141,11 @@ def _why_step_failed(run: UpgradeRun, name: str) -> str:
         if power.unfinished_shutdown_at:
             why = failure_of_task(run.session, power.history.of_type(*STOPS).since(power.unfinished_shutdown_at))
             causes.append(f"{guest.label} did not shut down ({why})")
-            commands.append(reboot.command_to_stop(guest))
+            commands += [] if guest.managed else [reboot.command_to_stop(guest)]
     if not causes:
         return f"Its guests were started again. The cause is in its journal: journalctl -u {reboot.UNIT}."
     late = f"If it goes off within {format_duration(reboot.LATE_S)}, {name} starts it again"
-    by_force = f" If it ignores the request, cut its power on {name}: {'; '.join(commands)}."
+    by_force = f" If it ignores the request, cut its power on {name}: {'; '.join(commands)}." if commands else ""
     return f"{format_short_clauses(causes)}, so the other guests were started again. {late}. {MORE_TIME}.{by_force}"
 
 

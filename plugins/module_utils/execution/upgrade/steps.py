@@ -34,6 +34,8 @@ _ALSO_WITHOUT_WORK = ("find_owed", "plan_moves", "complete")
 def run_step(task: UpgradeTask, operator: start.Operator, options: Mapping[str, Any]) -> dict[str, Any]:
     """Run the step that the options name, and return the result of ``upgrade_step``."""
     step = options["step"]
+    # One of two nodes has no quorum while the other reboots, and a report matters most when it is lost.
+    task.records.pools.needs_quorum = step in ("look", "abandon", "resume")
     if step in ("abandon", "resume"):
         refuse_to_drop_privileges(task)
         if not task.check:

@@ -128,6 +128,16 @@ def parse_groups_as_rules(rows: Iterable[Mapping[str, Any]], resources: Iterable
     )
 
 
+def may_be_groups(rules: Iterable[HaRule]) -> bool:
+    """Return whether rules are named as 9 shows groups. They are still groups if a resource names one."""
+    return any(rule.id.startswith(FORMER_GROUP) for rule in rules)
+
+
+def fails_back(resource: HaResource | None, rules: Iterable[HaRule]) -> bool:
+    """Return whether HA brings a resource with these rules back to preferred nodes. Before 9.0, its group says so."""
+    return resource is not None and resource.failback and all(rule.failback for rule in rules)
+
+
 def allowed_nodes(rules: Iterable[HaRule], nodes: Iterable[str], *, failback: bool = False) -> frozenset[str]:
     """Return the nodes on which these rules let the HA manager run a resource.
 

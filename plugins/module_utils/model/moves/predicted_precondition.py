@@ -178,13 +178,11 @@ def enforces_node_affinity(state: ClusterState, node: str | None) -> bool:
 
 def nodes_barred_by_affinity(state: ClusterState, guest: Guest) -> set[str]:
     """Return nodes that a node affinity rule bars, or from which it would bring the guest back."""
-    resource = state.ha_resource(guest.sid)
-    failback = resource is not None and resource.failback
     rules = state.rules_of(guest.sid)
     if not rules or state.ha is None:
         return set()
     online = [node.name for node in state.nodes if state.ha.node_state(node.name) == "online"]
-    return set(online) - allowed_nodes(rules, online, failback=failback)
+    return set(online) - allowed_nodes(rules, online, failback=state.fails_back(guest.sid))
 
 
 def _settled_node(state: ClusterState, sid: str) -> str | None:

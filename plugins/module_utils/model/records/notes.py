@@ -21,6 +21,8 @@ class NoteKind(enum.Enum):
 
     LEFT_BEHIND = ""
     """Datasets that were set aside, and failback that was turned off."""
+    BORROWED = "borrowed"
+    """Settings that abandoned work could not give back."""
     UPGRADE_HOMES = "upgrade"
     """Where the guests were before the last upgrade."""
     OFFSITE = "offsite"

@@ -21,7 +21,7 @@ from ..cluster.resources import Guest, Node
 from ..guests.guest_config import MIB
 from .guest_changes import GuestChanges
 
-FORMAT = 7
+FORMAT = 8
 """The newest format of records. Only those that need it are written in it: see :func:`format_of`.
 
 Records of format 1 are only in nested pools, and are removed without a last revision.
@@ -31,7 +31,8 @@ Format 4 adds HA rules that are disabled for a while, the identities of guests, 
 jobs. A guest in an older record is the one that had its ID when the record was last written.
 Format 5 adds what was changed about guests, and upgrades with ``pinned=auto``.
 Format 6 adds what the start of a guest waits for: its storage servers, and its guest agent.
-Format 7 adds the guests that HA ignores during an upgrade, and the options that were changed about them.
+Format 7 adds the guests that HA ignores during an upgrade of release 1.6.0, and the options changed about them.
+Format 8 adds failback that is turned off, and HA's balancer that is paused.
 """
 PARENT_POOL = "pve-mobility"
 MAX_UNPACKED_BYTES = 2_000_000
@@ -60,7 +61,15 @@ DETACHED = "detached"
 FROM_HA = "ha-ignored"
 """The flag of an HA resource that work has set to ``ignored``, with the state that it gets again."""
 BOOT_OPTIONS = "boot-options"
-"""The flag of such a resource whose ``onboot`` or ``startup`` an upgrade has changed."""
+"""The flag of a guest whose ``onboot`` or ``startup`` an upgrade has changed."""
+FAILBACK_OFF = "ha-failback-off"
+"""The flag of an HA resource whose failback work has turned off, with its group before Proxmox VE 9.0."""
+BALANCER_OFF = "ha-balancer-off"
+"""The flag of a key of the datacenter option ``crs`` that an upgrade has turned off."""
+MAINTENANCE_MODE = "maintenance"
+"""The flag of a node that work has put into HA maintenance mode."""
+NOOUT = "noout"
+"""The flag of Ceph's ``noout`` that an upgrade has set."""
 RESTORED = "restored"
 """The step of a drain whose node is back in service, and whose guests need not return."""
 
@@ -395,6 +404,8 @@ def format_of(record: WorkRecord) -> int:
     They would drop the changes of guests, the order of their starts or ``stay`` without a word, and take
     ``pinned=auto`` for a damaged record. They can do without ``memory_mib``.
     """
+    if any(flag.kind in (FAILBACK_OFF, BALANCER_OFF) for flag in record.flags):
+        return 8
     if record.kind == "upgrade" and any(flag.kind in (FROM_HA, BOOT_OPTIONS) for flag in record.flags):
         return 7
     choices = record.data.get("choices")

@@ -16,12 +16,11 @@ from ..guests.guest_config import GuestConfig
 from ..replication.jobs import ReplicationJob
 from ..storage.disk import Disk, DiskKind
 from ..storage.storages import Storage
-from .record import FROM_HA, HELD, RecordedGuest, WorkRecord
+from .record import RecordedGuest, WorkRecord
 
 KIND = "recovery"
 AWAITED = "copy-awaited"
 """The flag of a job that was enabled again, and has not made its copy yet."""
-_SERVICE = re.compile(r"((?:vm|ct):\d+) (started|stopped|disabled)", re.ASCII)
 _MARK = re.compile(r" ?\[held by the recovery of ([A-Za-z0-9-]+)\]")
 
 
@@ -49,23 +48,9 @@ def unsaved_copies(record: WorkRecord) -> tuple[RecordedGuest, ...]:
         ) from None
 
 
-def held_jobs(record: WorkRecord) -> set[str]:
-    """Return the IDs of the replication jobs that the work has disabled and must enable again."""
-    return {flag.subject for flag in record.flags if flag.kind == HELD}
-
-
 def awaited_jobs(record: WorkRecord) -> set[str]:
     """Return the IDs of the replication jobs that were enabled again, but have not made a copy yet."""
     return {flag.subject for flag in record.flags if flag.kind == AWAITED}
-
-
-def taken_from_ha(record: WorkRecord) -> dict[str, str]:
-    """Return the state to restore for each service that HA was told to ignore.
-
-    Edited entries are ignored: they become commands.
-    """
-    matches = (_SERVICE.fullmatch(flag.subject) for flag in record.flags if flag.kind == FROM_HA)
-    return {match[1]: match[2] for match in matches if match}
 
 
 def local_disks(config: GuestConfig, storages: Iterable[Storage]) -> list[Disk]:

@@ -14,6 +14,7 @@ from ..records.record import (
     DETACHED,
     FROM_HA,
     HELD,
+    REMINDER,
     RULE_DISABLED,
     RecordedGuest,
     WorkRecord,
@@ -54,7 +55,7 @@ def owed_settings(records: Iterable[WorkRecord]) -> list[OwedSetting]:
         OwedSetting(flag.kind, flag.subject.partition(" ")[0], record)
         for record in records
         for flag in record.flags
-        if flag.kind in _SETTINGS
+        if flag.kind in _SETTINGS and record.kind != REMINDER
     ]
 
 

@@ -68,7 +68,7 @@ class Affinity:
             {vmid: tuple(sorted(group)) for vmid, group in together.items() if len(group) > 1},
             {vmid: frozenset(others) for vmid, others in apart.items() if others},
             {vmid: tuple(rules) for vmid, rules in places.items()},
-            failback=frozenset(item.vmid for item in state.ha_resources if item.failback),
+            failback=frozenset(item.vmid for item in state.ha_resources if state.fails_back(item.sid)),
         )
 
     def unit(self, vmid: int) -> tuple[int, ...]:

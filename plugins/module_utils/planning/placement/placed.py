@@ -23,7 +23,7 @@ class PlacedGuest:
     :ivar after: the VMIDs of the guests that have to leave the target first.
     :ivar reason: why this target was chosen.
     :ivar not_live: what keeps a VM that restarts from moving live.
-    :ivar steered: whether it is migrated while HA ignores it, instead of by maintenance mode.
+    :ivar steered: whether it is migrated on request while its failback is off, instead of by maintenance mode.
     """
 
     judged: JudgedMove

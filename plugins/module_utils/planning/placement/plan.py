@@ -100,7 +100,7 @@ class Move:
     :ivar pending: the keys of the pending changes that its restart applies.
     :ivar killed_after: the seconds after which HA kills the guest if it has not shut down; 0 if HA does not.
     :ivar boot: the seconds after its start for which a guest counts as down, unless it is seen to serve.
-    :ivar steered: whether HA ignores the guest for the move, because maintenance mode might choose an unfit target.
+    :ivar steered: whether the guest's failback is turned off for the move, because maintenance mode cannot be used.
     :ivar reason: why this target was chosen. It is for the trace, and is not saved.
     """
 
@@ -175,7 +175,7 @@ class Stay:
     :ivar pending: the keys of the pending changes that its shutdown applies.
     :ivar killed_after: the seconds after which HA kills the guest if it has not shut down; 0 if HA does not.
     :ivar warning_texts: problem and remedy by the ID of each finding about its shutdown that does not block.
-    :ivar unprotected: whether HA manages the guest, and ignores it while its node is upgraded.
+    :ivar unprotected: only in plans of release 1.6.0: whether HA ignores the guest while its node is upgraded.
     """
 
     step: int

@@ -61,9 +61,10 @@ class Policy:
         leave.
     :ivar absences: for each node that an upgrade has yet to restart, the seconds for which guests that stay are off.
     :ivar returning: whether an upgrade brings its guests home.
-    :ivar upgrading: whether an upgrade shuts down the guests that stay, after the drain. HA ignores them meanwhile.
+    :ivar upgrading: whether an upgrade shuts down the guests that stay, after the drain.
     :ivar plain_reboot: whether the nodes that are emptied get an ordinary reboot: for no major release, and without the
         user's own hook. With :attr:`stops_late`, they then shut down the guests that stay by themselves.
+    :ivar steers: whether the work may borrow failback and HA's balancer, as ``rolling_upgrade`` does.
     """
 
     judge: Options = field(default_factory=Options)
@@ -84,6 +85,7 @@ class Policy:
     returning: bool = False
     upgrading: bool = False
     plain_reboot: bool = False
+    steers: bool = False
 
     @property
     def stops_late(self) -> bool:

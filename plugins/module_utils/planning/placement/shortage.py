@@ -30,6 +30,7 @@ class RoomClaim:
     :ivar absence_s: the seconds for which their node is away.
     :ivar times: their shutdown and boot, by VMID.
     :ivar visitors: how many of them have their home on another node.
+    :ivar lifelines: how many of them this run depends on: the controller, or a gateway.
     """
 
     vmids: tuple[int, ...]
@@ -41,17 +42,20 @@ class RoomClaim:
     absence_s: float
     times: Mapping[int, PowerTimes]
     visitors: int
+    lifelines: int = 0
 
 
 class ChoiceCost(NamedTuple):
     """What a choice costs. Less is better, and an earlier field outweighs all later ones.
 
     :ivar over_budget: the number of guests that are down beyond what ``max_down`` allows.
+    :ivar lifelines: the number of guests that are down although this run depends on them.
     :ivar visitors: the number of guests that are down with another node than their own.
     :ivar managed: the number of HA-managed guests that are down although they could leave at no cost.
     """
 
     over_budget: int
+    lifelines: int
     visitors: int
     managed: int
     seconds: int
@@ -70,6 +74,7 @@ def cost_of(
     seconds = sum(map(_staying_s, group_by_key((claim.node, claim) for claim in staying).values()))
     return ChoiceCost(
         over_budget=sum(max(0, len(budget.members.keys() & down | budget.down) - budget.limit) for budget in budgets),
+        lifelines=sum(claim.lifelines for claim in staying if not claim.moving_s),
         visitors=sum(claim.visitors for claim in staying),
         managed=sum(claim.managed for claim in staying if not claim.moving_s),
         seconds=round(seconds + sum(claim.moving_s for claim in moving)),
@@ -91,10 +96,17 @@ def share_memory(claims: Sequence[RoomClaim], room: Mapping[str, int], budgets: 
     """
     protected = {vmid for budget in budgets for vmid in budget.members}
 
-    def worth(claim: RoomClaim) -> tuple[bool, bool, bool, float]:
+    def worth(claim: RoomClaim) -> tuple[bool, bool, bool, bool, float]:
         saved_s = _staying_s([claim]) - claim.moving_s
         is_protected = not protected.isdisjoint(claim.vmids)
-        return is_protected, bool(claim.visitors), bool(claim.managed and not claim.moving_s), saved_s / claim.size
+        is_live = not claim.moving_s
+        return (
+            is_live and bool(claim.lifelines),
+            is_protected,
+            bool(claim.visitors),
+            is_live and bool(claim.managed),
+            saved_s / claim.size,
+        )
 
     def cost(order: Sequence[RoomClaim]) -> ChoiceCost:
         return cost_of(claims, _admit(order, room), budgets)

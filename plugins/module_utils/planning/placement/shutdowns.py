@@ -10,6 +10,7 @@ from dataclasses import replace
 from ...checks.finding import Finding
 from ...checks.judge import judge_shutdown
 from ...checks.lifelines import CONSENTS, check_consents, with_all_consents
+from ...checks.rebalancing import REBALANCE
 from ...checks.restarts import HA_LIMIT, PENDING, UNPROVEN_BOOT
 from ...model.cluster.resources import Guest
 from ...model.moves.move import Mode
@@ -45,7 +46,9 @@ def judge_shutdowns(
         guest, found = state.guest(stay.guest), []
         if stay.guest in off and guest is not None and guest.running and guest.node == stay.node:
             found = judge_shutdown(_shutdown_of_stayer(state, policy, guest, off))
-            stay = replace(stay, unprotected=policy.upgrading and state.managed(guest))
+            if policy.steers:
+                # The upgrade turns ha-rebalance-on-start off meanwhile.
+                found = [item for item in found if item.id != REBALANCE.id]
         findings += found
         judged.append(_with_findings(stay, found, policy) if found else stay)
     findings += check_networks_of_plan(state, policy, moves, stays)
@@ -61,7 +64,7 @@ def _shutdown_of_stayer(state: ClusterState, policy: Policy, guest: Guest, off: 
         guest=guest,
         state=state,
         occasion=occasion,
-        managed=state.managed(guest) and not policy.upgrading,
+        managed=state.managed(guest),
         terms=policy.judge.terms,
         together=off,
         reboot_possible=policy.plain_reboot,

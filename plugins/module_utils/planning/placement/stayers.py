@@ -27,8 +27,13 @@ Unit = tuple[Guest, ...]
 
 def choose_stayers(search: TargetSearch) -> None:
     """Improve a finished search: keep the guests up that matter, and those here whose move would take longer."""
-    if not search.policy.pinned.shuts_down:
-        return
+    if search.policy.pinned.shuts_down:
+        _choose_by_cost(search)
+    search.steer()
+    search.held = dict(sorted(search.held.items()))
+
+
+def _choose_by_cost(search: TargetSearch) -> None:
     budgets = _budgets(search)
     _keep_those_better_off_here(search, budgets)
     if search.lacks_room:
@@ -37,8 +42,6 @@ def choose_stayers(search: TargetSearch) -> None:
         with search.attempt(lambda: cost_of_choice(search) < before):
             _share_memory_again(search, budgets)
             _keep_those_better_off_here(search, budgets)
-    search.steer_where_ha_may_err()
-    search.held = dict(sorted(search.held.items()))
 
 
 def cost_of_choice(search: TargetSearch) -> ChoiceCost:
@@ -128,6 +131,7 @@ def _claim(search: TargetSearch, unit: Unit, ways: Sequence[Sequence[PlacedGuest
         size=max(1, sum(guest.memory_in_use for guest in unit if guest.running)),
         targets=tuple(target for target, cost in costs.items() if cost == moving_s),
         visitors=sum(map(search.policy.is_visitor, unit)),
+        lifelines=sum(is_lifeline(state, guest) and guest.type == "qemu" for guest in unit),
         managed=sum(state.managed(guest) and guest.type == "qemu" for guest in unit),
         moving_s=moving_s,
         absence_s=search.policy.absences.get(node, _DRAINED_S),

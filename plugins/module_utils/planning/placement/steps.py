@@ -10,6 +10,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import chain
 
+from ...checks.ha import PREFERRED
 from ...checks.planned import plan_warnings
 from ...checks.restarts import HA_LIMIT
 from ...common.grouped import group_by_key
@@ -188,6 +189,8 @@ def schedule_moves(
         blocking = item.judged.blocking
         warnings = {found.id: found for found in item.judged.findings if found not in blocking}
         warnings.pop(HA_LIMIT.id, None)
+        if item.steered:
+            warnings.pop(PREFERRED.id, None)
         texts = {found.id: found.with_remedy for found in plan_warnings(warnings.values()) if found.id not in explained}
         explained.update(texts)
         begins, ends = (round(moment, 3) for moment in slots[guest.vmid])
@@ -210,9 +213,9 @@ def schedule_moves(
             after=tuple(sorted(ids[vmid] for vmid in {*item.after, *departed.get(guest.vmid, ())} if vmid in ids)),
             replica=item.replica,
             sync=item.replica and item.how is How.REQUEST,
-            ha=facts.managed and not item.steered,
+            ha=facts.managed,
             steered=item.steered,
-            how=How.REQUEST if item.steered else item.how,
+            how=item.how,
             along=item.along,
             memory=item.need.memory,
             disks=dict(item.need.disks),

@@ -56,7 +56,6 @@ class TargetSearch:
     :ivar worse: nodes to avoid if possible.
     :ivar beside: other nodes that are emptied at the same time.
     :ivar reserved: memory by node that is used last, because guests with few choices will need it.
-    :ivar steers: whether HA may be told to ignore a guest, so that the plan can choose its target.
     :ivar ledger: the room that is left on each node; it is used up as guests are placed.
     """
 
@@ -69,7 +68,6 @@ class TargetSearch:
     beside: tuple[str, ...] = ()
     later: Collection[str] = ()
     reserved: Mapping[str, int] = field(default_factory=dict)
-    steers: bool = False
     placed: dict[int, PlacedGuest] = field(default_factory=dict)
     held: dict[int, HeldGuest] = field(default_factory=dict)
     arriving: dict[str, frozenset[int]] = field(default_factory=dict)
@@ -245,22 +243,28 @@ class TargetSearch:
                     self.place_unit(guests)
             return
         hindrance.alone = len(self.state.nodes) == 1
-        blame_fault(hindrance, self.other_nodes, partial(self._blocking_by_means, unit))
+        if not self._only_lacks_live_way(unit):
+            blame_fault(hindrance, self.other_nodes, partial(self._blocking_by_means, unit))
         offer_overcommit(hindrance, self.movers, self.ledger, self.arriving)
         for guest in unit:
             if guest.node in self.sources:
                 self.held[guest.vmid] = HeldGuest(guest, hindrance)
 
+    def _only_lacks_live_way(self, unit: tuple[Guest, ...]) -> bool:
+        """Return whether a VM would have a target if it were off. In an upgrade, it reboots with its node instead."""
+        if Means.RESTART in self._allowed_means(unit) or not self._can_restart(unit):
+            return False
+        return any(not self._blocking_with(unit, node, Means.RESTART) for node in self.open_nodes)
+
     def _blocking_by_means(self, unit: tuple[Guest, ...], node: Node) -> list[list[Finding]]:
         """Return what keeps the guests from a node, for each of the means that they may use."""
-        moving = [guest for guest in unit if guest.node != node.name]
+        return [self._blocking_with(unit, node, means) for means in self._allowed_means(unit)]
+
+    def _blocking_with(self, unit: tuple[Guest, ...], node: Node, means: Means) -> list[Finding]:
+        self.means |= {guest.vmid: means for guest in unit}
         how = self._how_to_move(unit)
-        found = []
-        for means in self._allowed_means(unit):
-            self.means |= {guest.vmid: means for guest in unit}
-            judged = [self.movers.judge(self.facts_for(guest, node)) for guest in moving]
-            found.append([finding for item in judged for finding in self._blocking(item, how)])
-        return found
+        judged = [self.movers.judge(self.facts_for(guest, node)) for guest in unit if guest.node != node.name]
+        return [finding for item in judged for finding in self._blocking(item, how)]
 
     def _blocking(self, judged: JudgedMove, how: How) -> list[Finding]:
         """Return the findings that speak against the target of a move."""
@@ -290,12 +294,18 @@ class TargetSearch:
         """Return the means to try, the mildest first."""
         if self.policy.pinned is not Pinned.AUTO:
             return [Means.NONE]
+        # A restart migration needs the controller, which may be that very VM. A reboot of the node does not.
+        is_allowed = not self.policy.upgrading or any(map(self._is_in_budget, unit))
+        return list(Means) if is_allowed and self._can_restart(unit) else [Means.NONE, Means.STEPS]
+
+    def _can_restart(self, unit: tuple[Guest, ...]) -> bool:
+        """Return whether ``pinned=auto`` can shut down a VM, migrate it, and start it again."""
+        if self.policy.pinned is not Pinned.AUTO:
+            return False
         # A preferred rule yields before a VM restarts. HA moves partners in the way of the first, and maintenance mode
         # moves VMs live.
         is_one_request = len(self.affinity.unit(unit[0].vmid)) == len(unit) and self._how_to_move(unit) is How.REQUEST
-        if is_one_request and unit[0].type == "qemu" and unit[0].condition is Condition.RUNNING:
-            return list(Means)
-        return [Means.NONE, Means.STEPS]
+        return is_one_request and unit[0].type == "qemu" and unit[0].condition is Condition.RUNNING
 
     def facts_for(
         self, guest: Guest, node: Node, arriving: frozenset[int] = frozenset(), leaving: frozenset[int] = frozenset()
@@ -603,7 +613,7 @@ class TargetSearch:
                 return
 
     def _may_steer(self, unit: tuple[Guest, ...]) -> bool:
-        return self.steers and len(unit) == 1 and is_running(unit[0])
+        return self.policy.steers and any(map(is_running, unit))
 
     def has_choice(self, unit: tuple[Guest, ...]) -> bool:
         """Return whether the plan decides if these guests leave, and where they go."""
@@ -611,14 +621,18 @@ class TargetSearch:
             return False
         return self._how_to_move(unit) is How.REQUEST or self._may_steer(unit)
 
-    def steer_where_ha_may_err(self) -> None:
-        """Mark the guests that HA has to ignore for their migration, because it might choose an unfit target."""
-        for vmid, item in sorted(self.placed.items()):
-            unit = self._unit(vmid)
-            if item.how is How.MAINTENANCE and self._may_steer(unit):
-                self.undo_placement(vmid)
-                steered = not self._may_ha_choose(unit, [], TargetRefusals(unit))
-                self._commit_placement([replace(item, steered=steered)], ())
+    def steer(self) -> None:
+        """Let guests with a preferred node migrate on request where maintenance mode cannot take them.
+
+        That is so if an HA-managed guest stays, which it would migrate too, or if HA might choose an unfit target.
+        """
+        keeps_ha_guest = any(is_running(item.guest) and self.state.managed(item.guest) for item in self.held.values())
+        left_to_ha = (item.guest.vmid for item in self.placed.values() if item.how is How.MAINTENANCE)
+        for unit in filter(self._may_steer, dict.fromkeys(map(self._unit, sorted(left_to_ha)))):
+            items = [self.undo_placement(guest.vmid) for guest in unit if guest.vmid in self.placed]
+            if keeps_ha_guest or not self._may_ha_choose(unit, [], TargetRefusals(unit)):
+                items = [replace(item, steered=True, how=How.ALONG if item.along else How.REQUEST) for item in items]
+            self._commit_placement(items, ())
 
     def _may_ha_choose(self, unit: tuple[Guest, ...], nodes: list[Node], why: TargetRefusals) -> bool:
         """Return whether every node that the HA manager might choose is safe for the guests.
@@ -640,7 +654,7 @@ class TargetSearch:
                 why.note_ha_chooses_target(nodes, "it might choose a node without a replica")
                 return False
         ledger = replace(self.ledger, relaxed=True)
-        left_to_ha = [item for item in self.placed.values() if item.how is How.MAINTENANCE and not item.steered]
+        left_to_ha = [item for item in self.placed.values() if item.how is How.MAINTENANCE]
         for name in sorted(ha_choices):
             others = (item.guest for item in left_to_ha if item.target != name)
             along = [guest for guest in others if name in self.affinity.stable_nodes(guest.vmid, self.staying)]

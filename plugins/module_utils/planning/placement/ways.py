@@ -7,7 +7,6 @@ from __future__ import annotations
 import enum
 from collections.abc import Sequence
 
-from ...checks import cpu
 from ...checks.finding import Finding, block
 from ...checks.pinned import STAYING_IS_SHORTER
 from ...common.quantity import format_duration
@@ -23,6 +22,8 @@ from .policy import Policy
 
 _MARGIN = 1.25
 """By how much the move of a container must be longer than staying. Away, it does not depend on the node's return."""
+
+_NOT_LIVE = block(STAYING_IS_SHORTER, "it cannot migrate live", "use a VM that can migrate live")
 
 
 class Means(enum.IntEnum):
@@ -45,33 +46,28 @@ def reason_to_stay(item: PlacedGuest, policy: Policy, rates: Rates, beside: Sequ
     absence_s = policy.absences.get(guest.node)
     if facts.mode is not Mode.RESTART or not absence_s:
         return None
+    if facts.restarts_vm and not policy.is_visitor(guest):
+        cause = next(iter(item.not_live), _NOT_LIVE)
+        return block(STAYING_IS_SHORTER, f"{cause.message}, and max_down lets it reboot with its node", cause.remedy)
     if is_lifeline(facts.state, guest):
         if not policy.plain_reboot:
             return None
         why = "this run depends on it, and it cannot migrate live, so it reboots with its node"
-        return block(STAYING_IS_SHORTER, why, "use a VM that can migrate live")
+        return block(STAYING_IS_SHORTER, why, _NOT_LIVE.remedy)
     if policy.is_visitor(guest):
         return None
     has_to_return = policy.returning or guest.vmid in policy.judge.placement.home or item.how is How.MAINTENANCE
     moves_again = has_to_return or item.target in policy.absences
-    moving_s = (2 if moves_again and not _returns_live(item) else 1) * restart_downtime_s(facts, rates)
+    moving_s = (2 if moves_again else 1) * restart_downtime_s(facts, rates)
     # The node reboots when its last guest is off, so a slow one keeps the others down too.
     staying_s = sum(reboot_downtimes(facts.state, [guest, *beside], absence_s).values())
     staying_s -= sum(reboot_downtimes(facts.state, beside, absence_s).values())
-    if moving_s < staying_s * (1 if facts.restarts_vm else _MARGIN):
+    if moving_s < staying_s * _MARGIN:
         return None
     longer = f"a restart migration would cause a downtime of {format_duration(moving_s)}"
-    if item.not_live:
-        return block(STAYING_IS_SHORTER, f"{item.not_live[0].message}, and {longer}", item.not_live[0].remedy)
     return block(STAYING_IS_SHORTER, longer, "replicate it, or keep its volumes on shared storage")
 
 
 def restart_downtime_s(facts: MoveFacts, rates: Rates) -> float:
     """Return the seconds for which one restart migration keeps its guest down."""
     return cost_of_migration(facts, estimate_move(facts, rates)).downtime_s
-
-
-def _returns_live(item: PlacedGuest) -> bool:
-    """Return whether a VM only restarts because the target's processor lacks features of the one that it leaves."""
-    causes = item.not_live
-    return bool(causes) and all(found.id == cpu.HOST.id and not found.evidence["missing_on_return"] for found in causes)

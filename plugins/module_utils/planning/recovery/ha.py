@@ -26,9 +26,9 @@ def guests_with_failback(state: ClusterState, node: str, vmids: Iterable[int]) -
 
     Such a move runs even a disabled replication job.
     """
-    wanted = set(vmids) & {resource.vmid for resource in state.ha_resources if resource.failback}
+    wanted = set(vmids) & {resource.vmid for resource in state.ha_resources if state.fails_back(resource.sid)}
     found = []
-    for rule in (rule for rule in state.ha_rules if rule.active and rule.failback):
+    for rule in (rule for rule in state.ha_rules if rule.active):
         for guest in filter(None, map(state.guest_of, rule.sids)):
             places = state.replicas_of(guest) if guest.node == node else {guest.node}
             if guest.vmid in wanted and state.managed(guest) and any(rule.prefers(node, place) for place in places):

@@ -13,6 +13,7 @@ from ...model.state import ClusterState
 from ..placement.downtime import plain_reboot_downtimes
 from ..placement.plan import Fate
 from ..placement.policy import Pinned
+from .policy import Homing
 from .simulation import UpgradeSimulation
 
 _TOLERATED = 1.1
@@ -53,4 +54,19 @@ def down_for_too_long(state: ClusterState, simulation: UpgradeSimulation) -> dic
         if downtimes[guest.vmid] > _TOLERATED * plain[guest.vmid] and not must_leave:
             why = f"restart migrations would cause a downtime of {format_duration(downtimes[guest.vmid])}"
             found[guest.vmid] = block(STAYING_IS_SHORTER, why, "use a VM that can migrate live")
+    return found
+
+
+def left_away(state: ClusterState, simulation: UpgradeSimulation) -> dict[int, Finding]:
+    """Return the reason to stay of each guest that leaves its home, and does not get back in spite of ``homing``."""
+    policy = simulation.policy
+    if policy.homing is Homing.NEVER:
+        return {}
+    refusals = {stay.guest: stay.why for stay in simulation.stays}
+    found = {}
+    for vmid, home in simulation.homes.items():
+        before, after = state.guest(vmid), simulation.state.guest(vmid)
+        if before and after and before.node == home != after.node and vmid in refusals:
+            why = f"without homing, it would migrate to {after.node}, but it could not return: {refusals[vmid]}"
+            found[vmid] = block(STAYING_IS_SHORTER, why, "leave out homing, if it may end on another node")
     return found

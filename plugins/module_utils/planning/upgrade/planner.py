@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
 from functools import partial
 
+from ...checks.finding import Finding
 from ...checks.lifelines import with_all_consents
 from ...checks.tasks import after_temporary_tasks
 from ...common.grouped import group_by_key
@@ -39,7 +40,7 @@ from ..placement.relaxing import (
 from ..placement.repair import Repair
 from ..placement.servers import check_servers_of_plan
 from ..placement.versions import node_versions, version_above_all
-from .homebound import down_for_too_long, stopped_elsewhere
+from .homebound import down_for_too_long, left_away, stopped_elsewhere
 from .onboot import with_onboot
 from .order import candidate_orders, count_target_choices
 from .policy import Homing, NodeNeeds, UpgradePolicy
@@ -50,6 +51,7 @@ TRIES = 12
 ENOUGH_WORK = 2400
 """The number of guests, summed over all orders of nodes, after which no further order is tried."""
 
+_FEW = 4
 _SAME_DOWNTIME_S = 10.0
 """Seconds by which the downtimes of two plans may differ, and still count as the same."""
 
@@ -109,9 +111,17 @@ def _until_none_is_worse_off(
         simulation = simulate(policy)
         yield simulation
         worse_off = down_for_too_long(state, simulation) | stopped_elsewhere(state, simulation)
+        if policy.staying.issuperset(worse_off) and policy.pinned.shuts_down:
+            worse_off = _next_to_keep(left_away(state, simulation), policy)
         if policy.staying.issuperset(worse_off):
             return
         policy = replace(policy, staying=policy.staying.union(worse_off), homebound={**worse_off, **policy.homebound})
+
+
+def _next_to_keep(away: Mapping[int, Finding], policy: UpgradePolicy) -> dict[int, Finding]:
+    """Return which of the guests that do not get home stay next. Of a few, one may be enough to let the others pass."""
+    vmids = sorted(away.keys() - policy.staying)
+    return {vmid: away[vmid] for vmid in (vmids[:1] if len(vmids) <= _FEW else vmids)}
 
 
 def plan_return(
@@ -229,8 +239,9 @@ def _reason_to_skip(node: Node, policy: UpgradePolicy, needs: NodeNeeds | None) 
 def _cost(before: ClusterState, simulation: UpgradeSimulation) -> tuple[float, ...]:
     """Return what makes a plan worse, the worst first.
 
-    That is skipped nodes, refused shutdowns, broken budgets, guests that are worse off than in a plain reboot,
-    HA-managed guests that find no room, and with ``pinned=auto`` the downtime. Then come rounds, moves, bytes and time.
+    That is skipped nodes, refused shutdowns, broken budgets, guests that are worse off than in a plain reboot or do not
+    get home, HA-managed guests that find no room, and with ``pinned=auto`` the downtime. Then come rounds, moves, bytes
+    and time.
     """
     state, stays = simulation.state, simulation.stays
     downtime = sum(move.downtime for move in simulation.moves) + sum(stay.downtime for stay in stays)
@@ -241,6 +252,7 @@ def _cost(before: ClusterState, simulation: UpgradeSimulation) -> tuple[float, .
         len(stopped_elsewhere(before, simulation)),
         bool(simulation.policy.judge.blocking(simulation.findings)),
         len(_budget_problems(state, simulation)),
+        len(left_away(before, simulation)),
         len(down_for_too_long(before, simulation)),
         sum(map(state.managed, filter(None, map(state.guest, crowded_out)))),
         round(downtime / _SAME_DOWNTIME_S) if simulation.policy.pinned is Pinned.AUTO else 0,

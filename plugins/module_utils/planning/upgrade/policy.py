@@ -65,7 +65,6 @@ class UpgradePolicy(Policy):
     :ivar api_nodes: nodes through which the API can be reached; empty for the one that gave the snapshot.
     :ivar major: whether nodes of Proxmox VE 8 go to 9.
     :ivar own_restart: whether the user's own hook reboots the nodes.
-    :ivar steers: whether the plan is for ``rolling_upgrade``, which can tell HA to ignore a guest for its migration.
     """
 
     homing: Homing = Homing.NEVER
@@ -81,7 +80,6 @@ class UpgradePolicy(Policy):
     api_nodes: frozenset[str] = frozenset()
     major: bool = False
     own_restart: bool = False
-    steers: bool = False
 
     @classmethod
     def of(cls, policy: Policy) -> UpgradePolicy:
@@ -120,15 +118,9 @@ class UpgradePolicy(Policy):
         """
         return parse_version(self.needs.get(node, NodeNeeds()).target_version) or goal
 
-    def version_for_checks(self, node: str, before: Version) -> str | None:
-        """Return the version that the checks assume of an upgraded node; None if it is left open.
-
-        A new major release builds the devices of guests differently, so the checks have to know of it without a goal.
-        """
-        reported = self.needs.get(node, NodeNeeds()).target_version
-        if parse_version(reported)[:1] > before[:1] and before:
-            return reported
-        return self.goal
+    def version_for_checks(self, node: str) -> str | None:
+        """Return the version that the checks assume of an upgraded node; None if it is left open."""
+        return self.needs.get(node, NodeNeeds()).target_version or self.goal
 
     def versions_after(self, known: dict[str, Version]) -> dict[str, Version]:
         """Return the new version of each node on which packages are installed.

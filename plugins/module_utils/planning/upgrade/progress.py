@@ -70,9 +70,9 @@ class NodeProgress:
     :ivar modules: the modules that DKMS had built for the running kernel before the installation.
     :ivar absence_s: the seconds for which the plan expects guests that stay on the node to be off.
     :ivar staying: the guests that run on after the drain, and go down with the node.
-    :ivar ha_states: the state before of each of them that HA ignores meanwhile, by the ID of its HA resource.
-    :ivar boot_options: the earlier ``onboot`` and ``startup`` of the guests changed for that; empty if not set.
-    :ivar recoverable: those of them that would have their disks and devices on another node.
+    :ivar homebound: the guests that could leave, but that the plan of the whole upgrade keeps on the node.
+    :ivar ha_states: only from release 1.6.0: the earlier state of each guest that HA ignores, by its HA resource.
+    :ivar boot_options: likewise: the earlier ``onboot`` and ``startup`` of the guests changed for that; empty if unset.
     """
 
     step: NodeStep = NodeStep.WAITING
@@ -96,9 +96,9 @@ class NodeProgress:
     modules: tuple[str, ...] = ()
     absence_s: int = 0
     staying: frozenset[int] = frozenset()
+    homebound: frozenset[int] = frozenset()
     ha_states: dict[str, str] = field(default_factory=dict)
     boot_options: dict[str, dict[str, str]] = field(default_factory=dict)
-    recoverable: frozenset[int] = frozenset()
 
     @property
     def open(self) -> bool:
@@ -114,7 +114,6 @@ class NodeProgress:
         """Drop what only an open node needs, because the record has little room."""
         self.health = None
         self.staying = frozenset()
-        self.recoverable = frozenset()
 
 
 @dataclass(frozen=True, slots=True)

@@ -154,6 +154,8 @@ class ReturnOrder:
         """Return why the guest cannot go to the node, whoever leaves it; empty if it may."""
         if not {other.vmid for other in group}.issuperset(self.affinity.unit(guest.vmid)):
             return "guests that belong together were on different nodes before"
+        if not (node := find_node(self.state, target)).online:
+            return f"{target} is {node.status}"
         if self.levels[target] < self.levels[guest.node]:
             return f"{target} runs an older release than {guest.node}; upgrade {target} first"
         if guest.vmid in self.affinity.places:

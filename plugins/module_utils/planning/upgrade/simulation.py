@@ -259,7 +259,6 @@ class UpgradeSimulation:
             worse=worse,
             beside=beside,
             later=later,
-            steers=self.policy.steers and self.policy.pinned.shuts_down,
             reserved=self._reserved_memory(sorted(later, key=natural_sort_key)),
         )
 
@@ -317,6 +316,8 @@ class UpgradeSimulation:
         for node, number in numbers.items():
             sent = [item for item in placed if item.how is How.MAINTENANCE and steps[item.guest.vmid] == number]
             self._fail_back(node, sent, number)
+        if self.policy.homing is not Homing.EACH:
+            self.go_home({item.guest.vmid: item.guest.node for item in placed if item.steered})
         self._home_after(placing.sources, placing.placed)
 
     def _with_stayers(self, placing: TargetSearch) -> TargetSearch:
@@ -443,7 +444,7 @@ class UpgradeSimulation:
     def _mark_upgraded(self, node: str) -> None:
         """Give the node its new version, and count it as one that will not restart again."""
         if self.policy.installs_packages_on(node):
-            self.state = after_upgrade(self.state, node, self.policy.version_for_checks(node, self.known[node]))
+            self.state = after_upgrade(self.state, node, self.policy.version_for_checks(node))
             self.known[node] = self.policy.version_after(node, self.goal)
         self.safe.add(node)
 

@@ -30,7 +30,7 @@ ADVICE = {
     "execution/recovery/backups.py": ("mv ", "pct restore", "qmrestore", "pvesr disable"),
     "execution/recovery/retired.py": ("sed -i", "rm -r"),
     "execution/upgrade/effect.py": ("systemctl restart",),
-    "execution/upgrade/service.py": ("ceph osd unset", "sleep "),
+    "planning/loans/kinds.py": ("ceph osd unset", "sleep ", "ha-manager ", "pvesh set", "pvesr enable"),
     "model/zfs/datasets.py": ("zfs release",),
     "model/records/left_behind.py": ("ha-manager ",),
     "model/cluster/move_failure.py": ("mv ",),

@@ -1,0 +1,72 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Borrows HA's balancer, which would fill a drained node that is not in maintenance mode.
+
+A node drops the keys of datacenter.cfg that it does not know, and API hosts may be older than other nodes. So the
+option is read and written on the newest node.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Collection
+from functools import partial
+
+from ...api.errors import ApiError, MobilityError
+from ...common.ignoring import ignoring
+from ...common.propstring import parse_bool
+from ...model.cluster.datacenter import current_options, format_property
+from ...model.records.record import BALANCER_OFF
+from ...model.software.release import parse_version
+from ...planning.loans.loan import BALANCER_KEYS, Loan
+from ..locate import read_resources
+from .lender import Lender
+
+
+def pause_balancer(lender: Lender) -> list[str]:
+    """Record and turn off what makes HA migrate guests to the emptiest node. Return the keys that were on."""
+    node = _newest_node(lender)
+    crs = _read_crs(lender, node)
+    keys = [key for key in BALANCER_KEYS if parse_bool(crs.get(key))]
+    if keys:
+        lender.record(Loan(BALANCER_OFF, key) for key in keys)
+        _write_crs(lender, node, crs | dict.fromkeys(keys, "0"))
+    return keys
+
+
+def resume_balancer(lender: Lender, keys: Collection[str]) -> None:
+    """Turn the keys on again, unless somebody has removed them."""
+    node = _newest_node(lender)
+    crs = _read_crs(lender, node)
+    if paused := [key for key in keys if key in crs and not parse_bool(crs[key])]:
+        _write_crs(lender, node, crs | dict.fromkeys(paused, "1"))
+
+
+def _newest_node(lender: Lender) -> str:
+    session = lender.session
+    versions = {}
+    for node in session.retry(partial(read_resources, session)).nodes:
+        with ignoring(ApiError):
+            if node.online:
+                versions[node.name] = parse_version(session.get(f"/nodes/{node.name}/version")["version"])
+    here = lender.shell().prove(session, None)
+    return max(versions, key=lambda name: (versions[name], name == here), default=here)
+
+
+def _read_crs(lender: Lender, node: str) -> dict[str, str]:
+    command = ["pvesh", "get", "/cluster/options", "--output-format", "json"]
+    (output,) = lender.shell().run_on(lender.session, node, command)
+    answer = re.search(r"^\{.*\}$", output.text, re.M)
+    if output.rc or answer is None:
+        raise MobilityError(f"The datacenter options cannot be read on {node}: {output.reason}. Run this again.")
+    return dict(current_options(json.loads(answer[0])).get("crs", {}))
+
+
+def _write_crs(lender: Lender, node: str, crs: dict[str, str]) -> None:
+    lender.require_ownership()
+    lender.session.written.made = True
+    command = ["pvesh", "set", "/cluster/options", "--crs", format_property(crs)]
+    (output,) = lender.shell().run_on(lender.session, node, command)
+    if output.rc:
+        raise MobilityError(f"The datacenter option crs cannot be set on {node}: {output.reason}. Run this again.")

@@ -1,0 +1,106 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Reads what the kinds of some loans have to know. What cannot be read raises, so that no loan looks settled."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from functools import partial
+
+from ...api import read
+from ...api.errors import ApiError
+from ...api.session import Session
+from ...api.task_list import MIGRATIONS, guest_history
+from ...common.grouped import group_by_key
+from ...common.ignoring import ignoring
+from ...model.cluster.datacenter import current_options
+from ...model.cluster.resources import Guest
+from ...model.ha.maintenance import parse_maintenance
+from ...model.ha.manager import MOVING
+from ...model.records.record import (
+    BALANCER_OFF,
+    BOOT_OPTIONS,
+    FAILBACK_OFF,
+    FROM_HA,
+    HELD,
+    MAINTENANCE_MODE,
+    RULE_DISABLED,
+    WorkRecord,
+)
+from ...model.replication.jobs import ReplicationJob
+from ...planning.loans.loan import Loan
+from ...planning.loans.surroundings import Surroundings
+from ...planning.replication.replica_set import effective_jobs
+from ...work.record import Records
+from ..locate import read_resources
+from ..node.ceph import read_ceph_of
+
+
+def read_surroundings(records: Records, loans: Sequence[Loan], own: WorkRecord | None = None) -> Surroundings:
+    """Read the cluster for loans of one kind.
+
+    :param own: the caller's record, which check mode has not written.
+    """
+    session = records.session
+    rows = session.retry(lambda: session.get("/cluster/status")) or ()
+    stored = [record for record in session.retry(records.all) if own is None or record.title != own.title]
+    now = Surroundings(
+        seen=session.retry(partial(read_resources, session)),
+        online=frozenset(row["name"] for row in rows if row.get("type") == "node" and row.get("online")),
+        records=(*stored, *filter(None, [own])),
+    )
+    return session.retry(partial(_with_details, session, loans, now))
+
+
+def _with_details(session: Session, loans: Sequence[Loan], now: Surroundings) -> Surroundings:
+    kind = loans[0].kind
+    guests = [guest for loan in loans if (guest := now.guest(loan.subject)) and guest.node in now.online]
+    if kind in (FROM_HA, FAILBACK_OFF, BOOT_OPTIONS):
+        now = replace(now, resources={resource.sid: resource for resource in read.ha_resources(session)})
+    if kind in (FROM_HA, FAILBACK_OFF, RULE_DISABLED):
+        now = replace(now, rules=read.ha_rules(session))
+    if kind in (FROM_HA, MAINTENANCE_MODE, BALANCER_OFF):
+        answer, rows = session.get("/cluster/ha/status/manager_status"), session.get("/cluster/ha/status/current")
+        now = replace(now, ha_nodes={node.name: parse_maintenance(answer, node.name, rows) for node in now.seen.nodes})
+    if kind in (FROM_HA, FAILBACK_OFF):
+        now = replace(now, migrating=frozenset(guest.vmid for guest in guests if _is_migrating(session, guest)))
+    if kind == BOOT_OPTIONS:
+        now = replace(now, options={guest.vmid: _read_boot_options(session, guest) for guest in guests})
+    if kind == BALANCER_OFF:
+        now = replace(now, crs=current_options(read.datacenter_options(session)).get("crs", {}))
+    if kind == HELD:
+        now = replace(now, jobs=_read_jobs(session, now))
+    return now
+
+
+def _is_migrating(session: Session, guest: Guest) -> bool:
+    """Return whether a guest migrates. One that HA ignores has its task before it has its lock."""
+    if guest.lock == "migrate" or guest.hastate in MOVING:
+        return True
+    return not guest.managed and bool(guest_history(session, guest.vmid, guest.node).of_type(*MIGRATIONS).running())
+
+
+def _read_boot_options(session: Session, guest: Guest) -> dict[str, str]:
+    config = session.get(f"{guest.path}/config")
+    return {key: str(config[key]) for key in ("onboot", "startup") if key in config}
+
+
+def _read_jobs(session: Session, now: Surroundings) -> dict[str, ReplicationJob]:
+    found = {}
+    for vmid, jobs in group_by_key((job.guest, job) for job in read.replication_jobs(session)).items():
+        guest = now.guest(str(vmid))
+        for job in effective_jobs(jobs, guest.node) if guest else jobs:
+            found[job.id] = job
+    return found
+
+
+def with_noout(session: Session, now: Surroundings) -> Surroundings:
+    """Return the surroundings with the flags that Ceph reports. It does so late, so they only serve reports."""
+    with ignoring(ApiError):
+        ceph = read_ceph_of(session, sorted(now.online))
+        if ceph is not None and ceph.health != "unknown":
+            flags = {"cluster"} if ceph.noout else set()
+            flags |= {"osd" for check in ceph.checks if check.code == "OSD_FLAGS"}
+            return replace(now, noout=frozenset(flags))
+    return now
