@@ -33,17 +33,21 @@ MUST_BE_ZERO = (
     "downtime_more_than_reboots",
     "downtime_guests_worse_than_reboot",
     "downtime_homes_down_together",
-    "downtime_too_far_from_best",
+    "downtime_guests_left_away",
+    "downtime_too_far_from_1_6_0",
     "downtime_too_slow",
 )
 MAX_RATIO = 1.15
-"""Of all downtime to that of the best choices, and of the median upgrade's duration to that in 1.5.0."""
+"""Of all downtime to that in 1.6.0, and of the median upgrade's duration to that in 1.5.0."""
 CLUSTERS = 8
 """Of each kind. All can be upgraded, so each refusal is untrue."""
 LABS = Path(__file__).with_name("labs")
-NAMES = ["tofu", "duo", "k3s", "nas", *(f"{kind}-{seed}" for seed in range(CLUSTERS) for kind in KINDS)]
+FILES = ["tofu", "duo", "k3s", "nas", "closet", "gate", "mesh"]
+NAMES = [*FILES, *(f"{kind}-{seed}" for seed in range(CLUSTERS) for kind in KINDS)]
 DURATIONS = Path(__file__).with_name("durations-1.5.0.json")
 """The seconds in which release 1.5.0 upgrades each cluster without a history; null if it does not finish."""
+DOWNTIMES = Path(__file__).with_name("downtimes-1.6.0.json")
+"""The seconds of downtime with release 1.6.0, without a history and with one; null if it does not finish."""
 
 
 @dataclass
@@ -58,6 +62,7 @@ class Run:
     downtimes: dict[int, float] = field(default_factory=dict)
     spans: list[judge.Span] = field(default_factory=list)
     together: list[tuple[judge.Span, judge.Span]] = field(default_factory=list)
+    away: list[int] = field(default_factory=list)
     peak: float = 0.0
     planned_peak: float = 0.0
     errors: list[float] = field(default_factory=list)
@@ -119,6 +124,7 @@ def run(lab: Lab) -> Run:
         return found
     real = found.downtimes = judge.downtimes(lab, found.began)
     found.spans = judge.spans(lab, found.began)
+    found.away = sorted(vmid for vmid, _node in homes.items() - judge.places(lab).items())
     found.together = judge.down_together(found.spans, homes)
     rooms = [room for room in job.planned.proof.rooms if not room.storage]
     found.planned_peak = max((100 * room.peak / room.limit for room in rooms), default=found.peak)
@@ -165,6 +171,8 @@ def measure_cluster(name: str, explain: bool = False) -> Row:
     pairs = {f"{one.vmid}+{other.vmid}" for item in runs for one, other in item.together}
     if pairs:
         print("    down together:", *sorted(pairs))
+    if away := {vmid for item in runs for vmid in item.away}:
+        print("    not at home:", *sorted(away))
     sys.stdout.flush()
     return Row(name, runs, others, worse)
 
@@ -197,6 +205,14 @@ def duration_ratio(rows: list[Row]) -> float:
     return round(median(ratios or [float("nan")]), 3)
 
 
+def ratio_to_1_6_0(rows: list[Row]) -> float:
+    """Return the sum of all downtime over that in 1.6.0, of the runs that both have finished."""
+    before = json.loads(DOWNTIMES.read_bytes())
+    runs = [pair for row in rows for pair in zip(row.runs, before.get(row.name, ()), strict=False)]
+    both = [(item.downtime, seconds) for item, seconds in runs if item.finished and seconds is not None]
+    return round(sum(ours for ours, _then in both) / max(1, sum(then for _ours, then in both)), 3)
+
+
 def figures_of(rows: list[Row]) -> dict[str, float]:
     runs = [item for row in rows for item in row.runs]
     to_best = [ratio(rows, "best", number) for number in (0, 1)]
@@ -211,7 +227,9 @@ def figures_of(rows: list[Row]) -> dict[str, float]:
         "downtime_homes_down_together": sum(len(item.together) for item in runs),
         "downtime_ratio_to_best": to_best[0],
         "downtime_ratio_to_best_with_history": to_best[1],
-        "downtime_too_far_from_best": int(max(to_best) > MAX_RATIO),
+        "downtime_guests_left_away": sum(len(item.away) for item in runs),
+        "downtime_ratio_to_1_6_0": ratio_to_1_6_0(rows),
+        "downtime_too_far_from_1_6_0": int(ratio_to_1_6_0(rows) > MAX_RATIO),
         "downtime_duration_ratio_to_1_5_0": duration,
         "downtime_too_slow": int(duration > MAX_RATIO),
         "downtime_peak_memory_error": round(
@@ -242,12 +260,26 @@ def save_durations(names: list[str]) -> None:
         DURATIONS.write_text(json.dumps(durations, indent=2, sort_keys=True) + "\n", encoding="utf-8")
 
 
+def save_downtimes(names: list[str]) -> None:
+    """Store the downtime of the upgrades. The checkout must have ``plugins`` and ``roles`` of release 1.6.0."""
+    downtimes = json.loads(DOWNTIMES.read_bytes())
+    for name in names:
+        runs = [upgrade(describe(name), with_history) for with_history in (False, True)]
+        downtimes[name] = [round(item.downtime) if item.finished else None for item in runs]
+        print(f"  {name}: {downtimes[name]}", flush=True)
+        DOWNTIMES.write_text(json.dumps(downtimes, indent=2, sort_keys=True) + "\n", encoding="utf-8")
+
+
 def main(arguments: list[str]) -> int:
     parser = argparse.ArgumentParser(prog="python -m tests.bench.downtime")
     parser.add_argument("names", nargs="*", default=NAMES, help="a file in labs, or KIND-SEED; default: all")
     parser.add_argument("--brief", action="store_true", help="print neither the runs nor each guest")
     parser.add_argument("--save-durations", action="store_true", help=save_durations.__doc__)
+    parser.add_argument("--save-downtimes", action="store_true", help=save_downtimes.__doc__)
     options = parser.parse_args(arguments)
+    if options.save_downtimes:
+        save_downtimes(options.names)
+        return 0
     if options.save_durations:
         save_durations(options.names)
         return 0

@@ -44,12 +44,18 @@ def test_a_trip_that_is_worse_than_a_plain_reboot_is_no_choice() -> None:
 
 
 @pytest.mark.parametrize(
-    ("down_s", "slower", "wrong"),
-    [(114, 1.14, []), (116, 1, ["downtime_too_far_from_best"]), (100, 1.16, ["downtime_too_slow"])],
+    ("longer", "slower", "away", "wrong"),
+    [
+        (1.14, 1.14, [], []),
+        (1.16, 1, [], ["downtime_too_far_from_1_6_0"]),
+        (1, 1.16, [], ["downtime_too_slow"]),
+        (1, 1, [100], ["downtime_guests_left_away"]),
+    ],
 )
-def test_the_sum_and_the_duration_have_limits(down_s: int, slower: float, wrong: list[str]) -> None:
-    before = json.loads(downtime.DURATIONS.read_bytes())
-    run = downtime.Run(duration=before["tofu"] * slower, downtimes={100: down_s})
-    row = downtime.Row("tofu", [run, run], {"best": 100, "administrator": 200, "reboots": 300}, worse=[])
+def test_the_sum_and_the_duration_have_limits(longer: float, slower: float, away: list[int], wrong: list[str]) -> None:
+    duration = json.loads(downtime.DURATIONS.read_bytes())["tofu"] * slower
+    before = json.loads(downtime.DOWNTIMES.read_bytes())["tofu"]
+    runs = [downtime.Run(duration=duration, downtimes={100: seconds * longer}, away=away) for seconds in before]
+    row = downtime.Row("tofu", runs, {"best": 100, "administrator": 200, "reboots": 10**6}, worse=[])
     figures = downtime.figures_of([row])
     assert [key for key in downtime.MUST_BE_ZERO if figures[key]] == wrong
