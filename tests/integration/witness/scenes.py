@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from functools import partial
 
 from tests.integration.witness import goals
+from tests.integration.witness.controller import Failed
 from tests.integration.witness.goals import SOURCE, TARGET
 
 STORAGES = {
@@ -31,8 +32,8 @@ GUESTS = {
 """Those that stay cannot migrate live, and the one with a device not at all."""
 
 
-def cluster(*vmids, release=9.1, upgrade=9.2):
-    """Return a cluster file with these guests on the source."""
+def cluster(*vmids, release=9.1, upgrade=9.2, first=SOURCE):
+    """Return a cluster file with these guests on the source. :param first: the API host that is asked first."""
     guests = {vmid: GUESTS[vmid] for vmid in vmids}
     ha = {"master": "pve3"}
     if PREFERS in guests and release < 9:
@@ -43,7 +44,7 @@ def cluster(*vmids, release=9.1, upgrade=9.2):
     software = {"release": release} | ({"upgrade": upgrade} if upgrade else {})
     return {
         "node_defaults": {"cpu": "xeon-gold-6148", "boot": "1m", "link_speed": "1Gbit", **software},
-        "nodes": {SOURCE: {"cpu": "epyc-7302", "usb": ["0529:0001"]}, TARGET: {}, "pve3": {}},
+        "nodes": {first: {}} | {SOURCE: {"cpu": "epyc-7302", "usb": ["0529:0001"]}, TARGET: {}, "pve3": {}},
         "storages": STORAGES,
         "guest_defaults": {"node": SOURCE, "memory": "4G", "memory_used": "3G", "disk": "nas:4G", "shutdown": "10s"},
         "guests": guests,
@@ -83,10 +84,13 @@ def upgrade(**variables):
     return lambda controller: controller.upgrade(pinned="auto", homing="end", **patience, **variables)
 
 
-def drain_with_maintenance(controller):
+def drain_node(controller, maintenance=False):
     """Take the steps of the role ``drain_node``."""
-    controller.module("drain", node=SOURCE, pinned="auto", maintenance=True)
-    controller.module("node_maintenance", node=SOURCE, timeout="5m")
+    result = controller.module("drain", node=SOURCE, pinned="auto", maintenance=maintenance, require_empty=True)
+    if maintenance:
+        controller.module("node_maintenance", node=SOURCE, timeout="5m")
+    if result["in_the_way"]:
+        raise Failed(f"{SOURCE} is not empty")
 
 
 def end_drain(state, controller):
@@ -123,7 +127,6 @@ def upgrading(name, layout, faults=(), ends=(), **variables):
     return Scene(name, layout, upgrade(**variables), goal, upgrade(state="abandoned"), faults=faults, ends=ends)
 
 
-DRAIN = module("drain", node=SOURCE, pinned="auto")
 WANTED = {
     "pve_placement": [{"name": "away", "guests": [CONTAINER], "nodes": [TARGET]}],
     "zfs_storage_standard": {"tank": {"state": "absent", "move_to": "san"}},
@@ -139,9 +142,9 @@ SCENES = (
         module("replication_job", guest=PLAIN, replicas=["pve3"], wait_for_sync=True, timeout="5m"),
         partial(goals.replicated_to, "pve3"),
     ),
-    *draining("restart", DRAIN, HA_STAYS, CONTAINER),
-    *draining("stop", DRAIN, PLAIN, DEVICE),
-    *draining("maintenance", drain_with_maintenance, HA_VM, PREFERS),
+    *draining("restart", drain_node, HA_STAYS, CONTAINER),
+    *draining("stop", drain_node, PLAIN, DEVICE),
+    *draining("maintenance", partial(drain_node, maintenance=True), HA_VM, PREFERS),
     Scene(
         "drain_storage",
         cluster(HA_VM, CONTAINER),
@@ -154,7 +157,7 @@ SCENES = (
         module("apply", wanted=WANTED, allow=["moves", "stops", "removals"]),
         partial(goals.applied, CONTAINER, "tank"),
     ),
-    upgrading("upgrade-stay", cluster(STAYS, HA_STAYS), nodes=[SOURCE]),
+    upgrading("upgrade-stay", cluster(STAYS, HA_STAYS, first=TARGET), nodes=[SOURCE]),
     upgrading("upgrade-move", cluster(PREFERS, CONTAINER), nodes=[SOURCE]),
     upgrading("upgrade-8.4", cluster(PREFERS, release=8.4, upgrade=None), ("dies",), nodes=[SOURCE], restart_only=True),
     upgrading("upgrade-readme", cluster(*GUESTS), ("dies",), ("nobody",)),
