@@ -117,7 +117,10 @@ def is_named(harm, status):
     if name == "HA state" and is_named(Harm("off", subject), status):
         return True
     texts = [f"{flag['kind']} {flag['subject']}" for row in work for flag in row["flags"]]
-    texts += [f"{row.get('guest')} {row['message']}" for row in left]
+    texts += [f"{row.get('guest')} {row['message']} {row.get('remedy')}" for row in left]
+    # Many texts have the name of a node or a guest.
+    words = [word for word in ("maintenance", "failback") if word in name]
+    texts = [text for text in texts if all(word in text for word in words)]
     return any(re.search(rf"\b{subject}\b", text) for text in texts)
 
 

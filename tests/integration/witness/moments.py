@@ -48,7 +48,7 @@ class Moments:
         self._counts = Counter()
         self._guest, self._target = min(cluster.fs.vmlist), TARGET
         self._state = self._look()
-        self._records = set()
+        self._records, self._kinds = set(), set()
 
     def of_write(self, method, path, params):
         """Return the moment of a write, or None for one that is like an earlier one, or changes nothing."""
@@ -108,6 +108,6 @@ class Moments:
         self._counts[name] += 1
         number = self._counts[name]
         name = name if number == 1 else f"{name}~{number}"
-        self._counts[kind] += 1
-        news = (news or name) if self._counts[kind] > 1 else ""
+        news = (news or name) if kind in self._kinds else ""
+        self._kinds.add(kind)
         return Moment(name, kind, self._guest, self._target, news, write)

@@ -119,7 +119,7 @@ def test_a_changed_setting_must_be_named(world, judge, subject, line):
     world.do(World.type, SOURCE, line)
     world.lab.advance(60)
     assert [harm.subject[0] for harm in judge.verdict(status_with()) if harm.kind == "setting"] == [subject]
-    assert judge.verdict(status_with(flags=[{"kind": "any", "subject": subject}])) == []
+    assert judge.verdict(status_with(flags=[{"kind": "maintenance or failback", "subject": subject}])) == []
 
 
 def test_an_ignored_guest_is_found_unless_it_migrates(world):

@@ -150,6 +150,7 @@ class Trial:
         self.was_missing = self._missing()
         self.victim = fault.victim(self.moment) if fault.deed else ""
         self.say(f"FAULT {fault.name} {self.victim}")
+        self.world.note_last_step()
         self.world.do(World.write_data)
         if fault.deed is World.shut_guest_down and self._runs_or_starts(self.victim):
             self.judge.owner_stopped.add(self.victim)

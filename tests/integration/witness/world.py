@@ -8,6 +8,7 @@ from contextlib import suppress
 from dataclasses import replace
 
 from pve_lab.control import execute
+from pve_lab.ha.config import groups
 from pve_lab.ha.shutdown import shut_down
 from tests.helpers.client import Cut, Lab
 from tests.integration.witness.goals import SOURCE, disks, works
@@ -42,7 +43,9 @@ class World:
     def note_step(self, method, path, params, node):
         """Note a write of the collection, if an administrator without it takes the same step."""
         step = f"{method} {path}"
-        if _PLAIN_REQUEST.fullmatch(step):
+        # Nobody can migrate a guest off its preferred node without this.
+        is_failback = method == "PUT" and any(word.endswith("failback") for word in (*params, params.get("delete", "")))
+        if _PLAIN_REQUEST.fullmatch(step) or (is_failback and "state" not in params):
             deed = World.ask, (method, path, params)
         elif method == "SH" and "node-maintenance" in path:
             deed = World.type, (node, path)
@@ -51,6 +54,10 @@ class World:
         else:
             return
         self.history.append((self.lab.now, *deed))
+
+    def note_last_step(self):
+        """From the fault on, the other world has nothing of ours, not even a failback that is off."""
+        self.history.append((self.lab.now, World.restore_failback, ()))
 
     def without_the_collection(self):
         """Return a new world in which the same has happened until now."""
@@ -142,6 +149,14 @@ class World:
 
     def drop_ha_command(self, vmid):
         self.cluster.faults.add({"ha": "drop", "sid": self.cluster.ha.sid(self.cluster.guest(vmid)), "count": 1})
+
+    def restore_failback(self):
+        """No cluster of a scene has it off."""
+        for sid, resource in self.cluster.ha.resources().items():
+            if not resource.failback:
+                self.ask("PUT", f"/cluster/ha/resources/{sid}", {"delete": "failback"})
+        for name in groups(self.cluster):
+            self.ask("PUT", f"/cluster/ha/groups/{name}", {"nofailback": 0})
 
     def mend_steps(self):
         self.cluster.faults.clear()
