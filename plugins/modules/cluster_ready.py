@@ -60,7 +60,8 @@ options:
   accept:
     description:
       - Checks whose problems are ignored, by their names in O(checks), and V(storages) and V(services) of O(node).
-      - V(nodes:spare) accepts that the node C(spare) is off, and that replication to it fails.
+      - V(nodes:spare) accepts that the node C(spare) is off or in HA maintenance mode, and that replication to it
+        fails.
       - Health checks of Ceph can be accepted one by one, such as V(POOL_NEARFULL). Ceph must still have recovered, and
         allow the stop.
     type: list

@@ -110,7 +110,7 @@ argument_specs:
         description:
           - What to do with running guests that cannot migrate. V(fail) stops before anything is changed. V(stop) shuts them
             down while their node is upgraded, except while its reboot has to wait. V(skip) does not upgrade their node.
-          - V(auto) migrates them in any way that is safe and shorter. The others are only down while their node reboots.
+          - V(auto) migrates them live after steps that can be undone. The others are only down while their node reboots.
         type: str
         choices: [fail, auto, stop, skip]
         default: fail
@@ -126,7 +126,9 @@ argument_specs:
         type: bool
         default: false
       rolling_upgrade_homing:
-        description: When guests return to the node where they were before the upgrade.
+        description: >-
+          When guests return to the node where they were before the upgrade. With O(rolling_upgrade_pinned=auto) or V(stop), a guest
+          that could not return does not leave.
         type: str
         choices: [never, end, each]
         default: never
@@ -188,7 +190,7 @@ argument_specs:
             Ceph, such as V(POOL_NEARFULL). V(guests) accepts that guests that ran before a round no longer run.
           - V(links), V(ports), V(multipath), V(pools) and V(keys) (of ZFS) accept that a node comes back with fewer of them, and V(dkms) that its next
             kernel lacks modules. V(ports:bond0), V(storages:nas) or V(dkms:nvidia) accepts that for one.
-          - V(nodes:spare) accepts that the node C(spare) is off.
+          - V(nodes:spare) accepts that the node C(spare) is off, or in HA maintenance mode.
           - V(pve8to9:WORD) accepts the failures and boot loader warnings of C(pve8to9) that contain the word, before and after the installation.
         type: list
         elements: str

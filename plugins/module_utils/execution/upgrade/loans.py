@@ -65,7 +65,7 @@ def forget(run: UpgradeRun, loans: Sequence[Loan]) -> None:
         run.save()
 
 
-def _leave_noout(run: UpgradeRun, owed: Sequence[common.Owed], released: Collection[str]) -> None:
+def _leave_noout(run: UpgradeRun, owed: Sequence[common.KeptLoans], released: Collection[str]) -> None:
     """Leave the flags of nodes that return to service to the administrator, because Ceph does not answer."""
     for item in owed:
         loans = [loan for loan in item.loans if loan.node in released]
