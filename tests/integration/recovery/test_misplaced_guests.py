@@ -5,11 +5,13 @@
 from __future__ import annotations
 
 import re
+from unittest import mock
 
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked
 from ansible_collections.pve.mobility.plugins.module_utils.execution import status
+from ansible_collections.pve.mobility.plugins.module_utils.execution.loans.lender import Lender
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.privileges import FEATURES, needs_of
 from pve_lab.guests.replication.jobs import jobs
 from tests.helpers.as_user import grant
@@ -215,7 +217,16 @@ class Mortal(LabHost):
 @pytest.mark.parametrize("returns", [False, True])
 def test_the_command_that_status_prints_finishes_an_interrupted_run(words, after, returns):
     lab = misplaced(seconds=3000)
-    with pytest.raises(Killed):
+    put = Lender.put
+
+    def dying_put(lender, path, parameters, **options):
+        is_fatal = words == f"state {parameters.get('state')}"
+        if after or not is_fatal:
+            put(lender, path, parameters, **options)
+        if is_fatal:
+            raise Killed
+
+    with pytest.raises(Killed), mock.patch.object(Lender, "put", dying_put):
         recover(lab, host=Mortal(lab, words, after))
     lab.advance(60)
     if returns:

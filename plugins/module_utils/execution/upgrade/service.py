@@ -183,7 +183,7 @@ def pending_undo_commands(run: UpgradeRun, name: str) -> dict[str, str]:
     # HA would start its guests on other nodes while maintenance mode is on.
     for item in owed:
         if item.loans[0].kind == MAINTENANCE_MODE:
-            held |= item.advice
+            held |= {what.removesuffix(f" for {name}"): command for what, command in item.advice.items()}
     seen = run.task.resources()
     stopped = filter(None, (seen.guest(item.vmid) for item in run.lease.record.stopped if item.node == name))
     if off := [guest for guest in stopped if guest.status != "running"]:
@@ -191,5 +191,6 @@ def pending_undo_commands(run: UpgradeRun, name: str) -> dict[str, str]:
         text = f"{labels} {singular_or_plural(off)} shut down"
         held[text] = "; ".join(start_command(replace(guest, status="stopped")) for guest in off)
     for item in owed:
-        held |= item.advice
+        if item.loans[0].kind != MAINTENANCE_MODE:
+            held |= item.advice
     return held
