@@ -17,6 +17,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.work.record import Re
 from ansible_collections.pve.mobility.plugins.plugin_utils.reports import maintenance
 from pve_lab.pve.ceph import Ceph
 from tests.helpers.as_user import grant
+from tests.helpers.by_token import succeeds
 from tests.helpers.inprocess import Killed, together
 from tests.helpers.lab_host import LabHost
 from tests.helpers.upgrade_job import Job, operator_state, outdated, records
@@ -350,7 +351,8 @@ def test_giving_up_lists_what_is_not_safe(start):
     assert "run there: ha-manager crm-command node-maintenance disable pve1" in text
     assert "run there: qm start 120" in text
     assert operator_state(lab) == before | {"maintenance": ["pve1"], "running": [100, 110, 200]}
-    assert records(lab) == {}
+    status = succeeds(lab, "status_info")
+    assert not status["work"] and "node-maintenance disable pve1" in " ".join(status["lines"])
     for command in re.findall(r"run there: (.*)", text):
         assert LabHost(lab.cluster, "pve1").run_line(command).rc == 0
     lab.advance(120)
