@@ -96,6 +96,8 @@ options:
       - V(full) removes copies and snapshots. If the target is offline, this happens when it is back.
       - V(keep) keeps the copies on the target and removes the snapshots on the source.
       - V(force) deletes the job at once without any cleanup, which leaves snapshots on both sides.
+      - V(keep) and V(force) also apply to a job that already waits for its removal. If the target has left the cluster,
+        V(full) is V(keep).
     type: str
     choices: [full, keep, force]
     default: full

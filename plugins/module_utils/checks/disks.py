@@ -86,6 +86,7 @@ def check_each_disk(moves: Sequence[DiskMove]) -> Iterator[Finding]:
         disk_size.check_size_for_disk_move,
         check_disk_snapshots,
         check_disk_replication,
+        check_kept_source,
         check_disk_clones,
         check_foreign_snapshots,
         check_disk_encryption,
@@ -427,6 +428,24 @@ def check_disk_replication(move: DiskMove) -> Iterator[Finding]:
         jobs=[job.id for job in jobs],
         type=place.type,
     )
+
+
+def check_kept_source(move: DiskMove) -> Iterator[Finding]:
+    """Report a kept source that jobs cannot copy. As an unused disk, it loses its ``replicate=0``."""
+    jobs = [job for job in move.jobs if job.removing is None]
+    disk, source = move.disk, move.source
+    if not jobs or move.delete or disk.replicate or source is None or source.shared:
+        return
+    if source.type != ZFS or not all(source.on(job.target) for job in jobs):
+        listed = ", ".join(job.id for job in jobs)
+        yield REPLICATION.found(
+            f"the source of {disk.key} of {move.guest.label} would stay on {source.id} as an unused disk, without"
+            f" replicate=0, so the next run of {listed} would fail",
+            "set delete: true",
+            storage=source.id,
+            jobs=[job.id for job in jobs],
+            type=source.type,
+        )
 
 
 def _check_replica_lost(move: DiskMove, jobs: Sequence[ReplicationJob]) -> Iterator[Finding]:

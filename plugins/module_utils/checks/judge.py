@@ -86,6 +86,7 @@ SCOPE_CHECKS: tuple[ScopeCheck, ...] = (
     replication_jobs.check_rate_limits,
     backup.replicated_without_backup,
     shared_flag.check_shared_mountpoints,
+    storage.check_inactive_storages,
     storage.check_duplicate_storages,
     storage_ids.check_pools_with_several_ids,
     strays.check_leftover_disks,

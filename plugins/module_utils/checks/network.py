@@ -52,6 +52,7 @@ def check_network_devices(move: MoveFacts) -> Iterator[Finding]:
                 continue
             yield from _report_missing_bridge(move, nic, bridge, target_bridges)
         elif bridge is not None:
+            yield from _check_same_lan(move, nic, bridge)
             yield from _check_vlans(move, nic, bridge)
             yield from _check_mtu(move, nic, bridge)
 
@@ -163,6 +164,47 @@ def _report_missing_bridge(
     )
     # The API asks the kernel whether a listed bridge is active, and Proxmox VE itself keeps a VNet to its zone.
     yield missing if is_inactive or is_vnet else _adjust_if_unsure(move, missing)
+
+
+def _check_same_lan(move: MoveFacts, nic: Nic, bridge: Interface) -> Iterator[Finding]:
+    """Report a bridge that only has the name of the guest's bridge. A VLAN may be carried by both."""
+    source, target = move.guest.node, move.target.name
+    known: dict[tuple[str, str, str], str] = move.state.indexes.setdefault(_check_same_lan, {})
+    key = source, target, bridge.name
+    if key not in known:
+        known[key] = _proof_of_another_lan(move.state, bridge.name, source, target)
+    if known[key] and not nic.tag and not nic.link_down:
+        yield BRIDGE.found(
+            f"{nic.key} of {move.guest.label} is on {bridge.name}, which leads to another network on {target}:"
+            f" {known[key]}",
+            "give the bridges of one network one name on all nodes",
+            severity=_warn_if_offline(move),
+            **about_device(nic, target),
+            bridges=sorted(move.state.bridges.get(target) or ()),
+            inactive=False,
+        )
+
+
+def _proof_of_another_lan(state: ClusterState, name: str, source: str, target: str) -> str:
+    """Return how the nodes' addresses show that a bridge is in two networks; empty if they do not.
+
+    One LAN may have several subnets. So it only counts if one node has the other's subnet on another bridge.
+    """
+    subnets = {node: _subnets_of_bridges(state, node) for node in (source, target)}
+    if subnets[source].get(name, set()) & subnets[target].get(name, set()):
+        return ""
+    for one, other in ((source, target), (target, source)):
+        for bridge, found in sorted(subnets[other].items()):
+            if shared := found & subnets[one].get(name, set()):
+                return f"{min(shared)} is on {name} of {one}, but on {bridge} of {other}"
+    return ""
+
+
+def _subnets_of_bridges(state: ClusterState, node: str) -> dict[str, set[str]]:
+    """Return the subnets of the node's bridges that have a port. Private bridges often repeat a subnet."""
+    facts = state.facts(node)
+    interfaces = facts.interfaces if facts is not None else None
+    return {item.name: item.subnets for item in interfaces or () if item.bridge and item.ports}
 
 
 def _is_physical(move: MoveFacts, port: str) -> bool:

@@ -25,6 +25,7 @@ from .encryption import check_replica_encrypted_send, check_replica_encryption
 from .finding import Finding, Kind, Severity, finding
 from .receiving_pool import judge_pool, thin_pool_of
 from .replication import (
+    FAILING,
     check_drill_guests,
     check_job_health,
     check_replica_complete,
@@ -83,6 +84,26 @@ def check_replication_jobs(scope: Scope) -> Iterator[Finding]:
                 yield from check_replica_gaps(scope.state, guest, job, scope.state.replication_jobs)
                 if replica.synced_at == 0 and not replica.blocking:
                     yield from check_first_copy_space(scope.state, guest, job.target, {})
+            elif job.removing == "full":
+                yield from _check_removal_can_end(scope.state, guest, job)
+
+
+def _check_removal_can_end(state: ClusterState, guest: Guest, job: ReplicationJob) -> Iterator[Finding]:
+    """Report a job that cannot be removed, because its copy is on a node that is offline or gone."""
+    node = state.node(job.target)
+    if node is not None and node.online:
+        return
+    keep = f"pvesr delete {job.id} --keep"
+    yield FAILING.found(
+        f"replication job {job.id} of {guest.label} is marked for removal, but {job.target}"
+        f" {'has left the cluster' if node is None else f'is {node.status}'}",
+        f"run: {keep}" if node is None else f"bring {job.target} back, or leave the copy there: {keep}",
+        guest=guest.vmid,
+        node=job.target,
+        job=job.id,
+        error=job.error,
+        fail_count=job.fail_count,
+    )
 
 
 def _check_job_interval(scope: Scope, guest: Guest, job: ReplicationJob) -> Iterator[Finding]:

@@ -280,6 +280,9 @@ class Run:
         target = self.way.target
         self.log(f"start job removal - mode '{mode}'")
         prefix = f"__replicate_{job.id}_"
+        if mode == "full" and job.target not in cluster.nodes:
+            why = f"failed to get address info for: {job.target}: Name or service not known"
+            raise Die(f"hostname lookup '{job.target}' failed - {why}")
         if mode == "full" and target is not steps.node:
             yield from steps.pause(0.6)
             earlier = set(state.get("storeid_list", [])) & set(cluster.storages.definitions())

@@ -58,9 +58,6 @@ def decide_jobs(session: Session, request: ReplicationRequest) -> GuestPlan:
     nodes = {node.name: node for node in resources.nodes}
     guest = _resolve_guest(session, resources, request)
     jobs = read_jobs(session, guest, guest.node in nodes and nodes[guest.node].online)
-    if not guest.node:
-        # No node would finish a removal that was marked before.
-        jobs = {id: replace(job, removing=None) for id, job in jobs.items()}
     replicas: tuple[str, ...] = ()
     if request.present and request.nodes:
         replicas = request.nodes
@@ -74,6 +71,7 @@ def decide_jobs(session: Session, request: ReplicationRequest) -> GuestPlan:
     if request.present and request.nodes is None:
         replicas, remove = _current_replica_nodes(guest, jobs), ()
     todo = plan_guest_jobs(guest, replicas, jobs.values(), request.settings, nodes, remove=remove)
+    todo = replace(todo, wanted_cleanup=request.cleanup)
     schedule = request.settings.schedule
     if (
         request.present

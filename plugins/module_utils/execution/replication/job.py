@@ -180,8 +180,8 @@ def _predict_jobs(request: ReplicationRequest, todo: GuestPlan) -> tuple[list[Re
     jobs = list(todo.after.values())
     late = []
     for job in todo.superfluous:
-        cleanup = job.removing or todo.cleanup(job, request.cleanup)
-        if todo.wait_before_removal and not request.wait:
+        cleanup = todo.removal_of(job)
+        if todo.awaits_copy(job) and not request.wait:
             jobs.append(job)
         elif cleanup != "force":
             offline = todo.missing_for_removal(job, cleanup)

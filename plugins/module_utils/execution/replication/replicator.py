@@ -70,11 +70,10 @@ class Replicator:
         self.going: dict[str, ReplicationJob] = {}
         """Jobs that are removed, as they were before. Without ``removing``, they wait for another copy."""
         for job in plan.superfluous:
-            cleanup = plan.cleanup(job, request.cleanup)
-            if not plan.wait_before_removal:
-                if cleanup == "force":
+            if not plan.awaits_copy(job):
+                if plan.removal_of(job) == "force":
                     continue
-                job = replace(job, removing=job.removing or cleanup)
+                job = replace(job, removing=plan.removal_of(job))
             offline = plan.missing_for_removal(job, job.removing or "")
             if job.removing and offline:
                 self._stop_awaiting_removal(job, offline)

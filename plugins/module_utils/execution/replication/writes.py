@@ -132,7 +132,7 @@ def _was_applied(session: Session, change: JobChange) -> bool:
     """Whether a request whose answer was lost has been carried out."""
     job = next((job for job in read.replication_jobs(session) if job.id == change.job.id), None)
     if change.after is None:
-        return job is None or job.removing is not None
+        return job is None or job.removing not in (None, change.job.removing)
     if job is None:
         return False
     return job.target == change.after.target and _job_parameters(job) == _job_parameters(change.after)

@@ -68,8 +68,9 @@ def read_disk_moves(
     jobs: tuple[ReplicationJob, ...] = ()
     offsite: tuple[str, ...] = ()
     on_zfs = {name for name in sources if name in known and known[name].type == ZFS}
-    if on_zfs:
+    if on_zfs or not target.shared or not request.delete:
         jobs = read.replication_jobs(session, guest)
+    if on_zfs:
         offsite = tuple(
             place.job for place in noted_offsite_jobs(Records(session).all(60.0)) if place.vmid == guest.vmid
         )

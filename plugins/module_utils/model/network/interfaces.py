@@ -63,6 +63,17 @@ class Interface:
         """Whether it is a bridge, to which guests can be connected."""
         return self.type in BRIDGES
 
+    @property
+    def subnets(self) -> set[str]:
+        """The networks of its addresses, without those that are only valid on their link."""
+        found = set()
+        for address in self.addresses:
+            with ignoring(ValueError):
+                network = ipaddress.ip_interface(address).network
+                if not network.is_link_local:
+                    found.add(str(network))
+        return found
+
     def within(self, network: str) -> tuple[str, ...]:
         """Return the interface's addresses that lie in a network (CIDR); none if one is invalid.
 

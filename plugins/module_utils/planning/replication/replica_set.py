@@ -78,6 +78,7 @@ class GuestPlan:
     :ivar nodes: all nodes of the cluster.
     :ivar gaps: warnings about disks that its new jobs will not copy.
     :ivar copies: the verdict on the copy of each of :attr:`wanted`, by job ID. It is only read where it matters.
+    :ivar wanted_cleanup: how the user wants jobs to be removed.
     """
 
     guest: Guest
@@ -87,6 +88,7 @@ class GuestPlan:
     nodes: Mapping[str, Node]
     gaps: tuple[str, ...] = ()
     copies: Mapping[str, Replica] = field(default_factory=dict)
+    wanted_cleanup: str = "full"
 
     @property
     def targets(self) -> tuple[str, ...]:
@@ -135,8 +137,23 @@ class GuestPlan:
 
     @property
     def removed(self) -> list[ReplicationJob]:
-        """The jobs to remove, without those that are already being removed."""
-        return [job for job in self.superfluous if job.removing is None]
+        """The jobs to remove, without those that are already being removed in the right way."""
+        return [job for job in self.superfluous if job.removing is None or self._needs_other_removal(job)]
+
+    def _needs_other_removal(self, job: ReplicationJob) -> bool:
+        """Return whether a job's removal does more than is wanted or possible. A copy that was to be kept stays."""
+        cleanup = self.cleanup(job, self.wanted_cleanup)
+        return cleanup == "force" or (cleanup == "keep" and job.removing == "full")
+
+    def removal_of(self, job: ReplicationJob) -> str:
+        """Return how a superfluous job goes: as it is marked already, or as this plan marks it."""
+        if job.removing is None or self._needs_other_removal(job):
+            return self.cleanup(job, self.wanted_cleanup)
+        return job.removing
+
+    def awaits_copy(self, job: ReplicationJob) -> bool:
+        """Return whether the removal of a job has to wait for another copy."""
+        return job.removing is None and self.wait_before_removal
 
     @property
     def changes(self) -> list[JobChange]:
@@ -151,7 +168,7 @@ class GuestPlan:
     @property
     def due(self) -> list[JobChange]:
         """Return the changes that need not wait for a copy."""
-        return [change for change in self.changes if change.after is not None or not self.wait_before_removal]
+        return [change for change in self.changes if change.after is not None or not self.awaits_copy(change.job)]
 
     @property
     def wait_before_removal(self) -> bool:
@@ -160,7 +177,7 @@ class GuestPlan:
         They need not if a declared copy is usable, there is no copy to lose, or none is declared. A job whose state is
         unknown may have a copy.
         """
-        copies = any(job.last_sync or not job.seen for job in self.removed)
+        copies = any(job.last_sync or not job.seen for job in self.removed if job.removing is None)
         return bool(self.targets) and copies and not any(self.usable(job) for job in self.kept)
 
     @property
@@ -234,7 +251,7 @@ class GuestPlan:
         A job whose guest is gone protects nothing.
         """
         home = self.guest.node
-        lost = [job.target for job in self.removed if self.online(job.target)]
+        lost = [job.target for job in self.removed if job.removing is None and self.online(job.target)]
         staying = [job.target for id, job in self.before.items() if id in self.after and self.online(job.target)]
         loss = ReplicaLoss(guest=self.guest, lost=lost, home_online=not home or self.online(home), staying=staying)
         return REPLICA_GOES.judge(loss)
