@@ -294,7 +294,7 @@ def test_a_vm_that_is_slow_to_report_its_reads_is_asked_again(silent, moves):
 
     def without_counters(method, path, *more, **options):
         answer = request(method, path, *more, **options)
-        if path.endswith("/status/current") and next(answers) < silent:
+        if path.endswith("/101/status/current") and next(answers) < silent:
             answer.data.pop("blockstat", None)
         return answer
 

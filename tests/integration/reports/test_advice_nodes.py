@@ -8,7 +8,9 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import MobilityError
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node import noout
-from ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade.service import _noout_undo_commands
+from ansible_collections.pve.mobility.plugins.module_utils.model.records.record import NOOUT
+from ansible_collections.pve.mobility.plugins.module_utils.planning.loans.kinds import Noout
+from ansible_collections.pve.mobility.plugins.module_utils.planning.loans.loan import Loan
 from ansible_collections.pve.mobility.plugins.module_utils.work import parent_pool as resting
 from tests.helpers.by_token import fails, sh, succeeds
 from tests.helpers.inprocess import Killed, LabSession
@@ -93,7 +95,7 @@ def test_noout_that_is_left_set(start):
     with pytest.raises(MobilityError) as refusal:
         noout.clear_noout(LabSession(lab), ["osd.0"], None)
     paste(lab, "pve1", printed(refusal.value.message, "ceph osd"))
-    (command,) = _noout_undo_commands([noout.CLUSTER]).values()
+    (command,) = Noout().advice([Loan(NOOUT, noout.CLUSTER)], None).values()
     paste(lab, "pve1", command)
     assert operator_state(lab)["flags"] == ([], {})
 
