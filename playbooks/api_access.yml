@@ -27,9 +27,7 @@
 #   state (present): absent removes the token, its permissions and the roles; the user stays
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Manage an account with the least privileges
-  hosts: >-
-    {{ pve_hosts | default('localhost')
-       if query('ansible.builtin.inventory_hostnames', [pve_hosts | default('localhost')] | flatten | join(',')) else 'localhost' }}
+  hosts: "{{ lookup('pve.mobility.play_hosts', pve_hosts | default('localhost')) }}"
   gather_facts: false
   tasks:
     - name: Read the variables

@@ -32,9 +32,7 @@
 #   link_nodes (auto): nodes to ask for link speeds over SSH, if migration_network_min_speed is set
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Repair the drift of a cluster
-  hosts: >-
-    {{ pve_hosts | default('localhost')
-       if query('ansible.builtin.inventory_hostnames', [pve_hosts | default('localhost')] | flatten | join(',')) else 'localhost' }}
+  hosts: "{{ lookup('pve.mobility.play_hosts', pve_hosts | default('localhost')) }}"
   gather_facts: false
   tasks:
     - name: Read the variables

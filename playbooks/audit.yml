@@ -26,9 +26,7 @@
 #     Hosts of other clusters are skipped.
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Audit a cluster
-  hosts: >-
-    {{ pve_hosts | default('localhost')
-       if query('ansible.builtin.inventory_hostnames', [pve_hosts | default('localhost')] | flatten | join(',')) else 'localhost' }}
+  hosts: "{{ lookup('pve.mobility.play_hosts', pve_hosts | default('localhost')) }}"
   gather_facts: false
   tasks:
     - name: Read the variables

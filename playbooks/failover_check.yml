@@ -28,9 +28,7 @@
 #   offsite_hosts (the group pve_offsite, if it exists): hosts whose offsite copies are listed over SSH
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Check the effects of a failover
-  hosts: >-
-    {{ pve_hosts | default('localhost')
-       if query('ansible.builtin.inventory_hostnames', [pve_hosts | default('localhost')] | flatten | join(',')) else 'localhost' }}
+  hosts: "{{ lookup('pve.mobility.play_hosts', pve_hosts | default('localhost')) }}"
   gather_facts: false
   module_defaults:
     pve.mobility.failover_info:

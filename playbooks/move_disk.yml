@@ -29,9 +29,7 @@
 #   move_timeout (0): how long to wait, such as 1h; 0 means no limit
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Move disks to a storage
-  hosts: >-
-    {{ pve_hosts | default('localhost')
-       if query('ansible.builtin.inventory_hostnames', [pve_hosts | default('localhost')] | flatten | join(',')) else 'localhost' }}
+  hosts: "{{ lookup('pve.mobility.play_hosts', pve_hosts | default('localhost')) }}"
   gather_facts: false
   tasks:
     - name: Read the variables

@@ -50,9 +50,7 @@
       changed_when: false
 
 - name: Copy guests to another host
-  hosts: >-
-    {{ pve_hosts | default('pve_nodes')
-       if query('ansible.builtin.inventory_hostnames', [pve_hosts | default('pve_nodes')] | flatten | join(',')) else 'localhost' }}
+  hosts: "{{ lookup('pve.mobility.play_hosts', pve_hosts | default('pve_nodes')) }}"
   gather_facts: false
   tasks:
     - name: Read the variables

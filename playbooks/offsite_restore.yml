@@ -49,8 +49,7 @@
 
 - name: Restore guests from their offsite copies
   hosts: >-
-    {{ hostvars.localhost.restore_inventory.usable | default([]) or (node | default('localhost')
-       if query('ansible.builtin.inventory_hostnames', [node | default('localhost')] | flatten | join(',')) else 'localhost') }}
+    {{ lookup('pve.mobility.play_hosts', hostvars.localhost.restore_inventory.usable | default([]) or node | default('localhost')) }}
   gather_facts: false
   vars:
     restore_address: >-
@@ -60,7 +59,7 @@
   tasks:
     - name: Read the variables
       pve.mobility.variables:
-        hosts: "{{ node | default('localhost') }}"
+        hosts: "{{ hostvars.localhost.restore_inventory.usable | default([]) or node | default('localhost') }}"
         needs: [guest, node, storage, host, dataset]
         takes:
           host: ""

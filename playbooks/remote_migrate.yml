@@ -40,9 +40,7 @@
 #   report: a file, .html, .md or .json
 #   pve_hosts (localhost): the inventory host that represents the source cluster
 - name: Migrate guests to another cluster
-  hosts: >-
-    {{ pve_hosts | default('localhost')
-       if query('ansible.builtin.inventory_hostnames', [pve_hosts | default('localhost')] | flatten | join(',')) else 'localhost' }}
+  hosts: "{{ lookup('pve.mobility.play_hosts', pve_hosts | default('localhost')) }}"
   gather_facts: false
   tasks:
     - name: Read the variables

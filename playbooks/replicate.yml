@@ -28,9 +28,7 @@
 #   sync_timeout (1h): how long to wait; 0 means no limit. The copies continue after that.
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Replicate a guest
-  hosts: >-
-    {{ pve_hosts | default('localhost')
-       if query('ansible.builtin.inventory_hostnames', [pve_hosts | default('localhost')] | flatten | join(',')) else 'localhost' }}
+  hosts: "{{ lookup('pve.mobility.play_hosts', pve_hosts | default('localhost')) }}"
   gather_facts: false
   tasks:
     - name: Read the variables

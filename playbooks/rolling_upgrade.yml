@@ -62,9 +62,7 @@
 #   pve_hosts (localhost): inventory host that represents the cluster
 # You can also set the variables of the role.
 - name: Upgrade the nodes of a cluster
-  hosts: >-
-    {{ pve_hosts | default('localhost')
-       if query('ansible.builtin.inventory_hostnames', [pve_hosts | default('localhost')] | flatten | join(',')) else 'localhost' }}
+  hosts: "{{ lookup('pve.mobility.play_hosts', pve_hosts | default('localhost')) }}"
   gather_facts: false
   module_defaults:
     group/pve.mobility.api:

@@ -16,9 +16,7 @@
 # Variables, with defaults in parentheses (lists can be separated by commas):
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Show the work in progress
-  hosts: >-
-    {{ pve_hosts | default('localhost')
-       if query('ansible.builtin.inventory_hostnames', [pve_hosts | default('localhost')] | flatten | join(',')) else 'localhost' }}
+  hosts: "{{ lookup('pve.mobility.play_hosts', pve_hosts | default('localhost')) }}"
   gather_facts: false
   tasks:
     - name: Read the variables

@@ -19,6 +19,8 @@ from ..plugin_utils.inventory_action import InventoryAction
 class ActionModule(InventoryAction):
     """Also takes the name of an inventory host for ``target_cluster``."""
 
+    _prefers_controller = True
+
     def module(self, name: str, arguments: dict[str, Any]) -> dict[str, Any]:
         host, hosts = arguments.get("target_cluster"), self._vars["hostvars"]
         if isinstance(host, str):
@@ -36,6 +38,3 @@ class ActionModule(InventoryAction):
         is_own = module.__name__.endswith(self.name)
         work: Work = partial(module.work, host_of=self._shell.host) if is_own else module.work
         return work
-
-    def _is_here(self) -> bool:
-        return True

@@ -49,9 +49,6 @@ class ActionModule(InventoryAction):
             result.pop("ansible_stats", None)
         return result
 
-    def _is_here(self) -> bool:
-        return True
-
     def work_of(self, module: ModuleType) -> Work:
         return partial(self._step, variables=self._variables())
 

@@ -13,7 +13,6 @@ from typing import Any
 from ansible import context
 from ansible.constants import LOCALHOST
 from ansible.module_utils.common.validation import check_type_bool, check_type_dict, check_type_int, check_type_list
-from ansible.plugins.loader import lookup_loader
 from ansible.utils.display import Display
 from ansible.utils.vars import load_extra_vars
 
@@ -39,6 +38,7 @@ from ..plugin_utils.extra_vars import (
     unused,
 )
 from ..plugin_utils.lookalikes import refuse_lookalikes
+from ..plugin_utils.play_hosts import matching, pattern_of, require_limit_is_obeyed, require_limit_leaves_host
 from ..plugin_utils.stats import STATS
 
 _COMMON = frozenset(
@@ -96,7 +96,7 @@ class ActionModule(Action):
 
     def act(self) -> dict[str, Any]:
         options = self.options()
-        self._require_hosts(options["hosts"] or self._templar.template(self._vars.get("pve_hosts")))
+        self._require_hosts(pattern_of(options["hosts"] or self._templar.template(self._vars.get("pve_hosts"))))
         of_policy = dict.fromkeys(WHOLE) if options["moves_guests"] else {}
         takes = {
             **dict.fromkeys(options["needs"]),
@@ -128,6 +128,8 @@ class ActionModule(Action):
             if single and f"{prefix}_policy" in given.keys() & of_role.keys():
                 raise Invalid(f"{prefix}_policy would replace {join_with_and(list(single))}. Put everything into it.")
             found["policy"] = _as("policy", {}, found["policy"]) | single
+        if self.playbook.stem not in _READING:
+            require_limit_is_obeyed(self.playbook.stem, self._vars, found, self._loader)
         if found.get("host"):
             self._warn_outside_inventory(found["host"])
         return {"changed": False, "given": found}
@@ -147,14 +149,15 @@ class ActionModule(Action):
             f"The inventory has no host {host}, so Ansible connects to that name with its default settings.{hint}"
         )
 
-    def _require_hosts(self, given: Any) -> None:
-        """:raises Invalid: the pattern, or the list of them, matches no host of the inventory."""
-        pattern = ",".join(map(str, given)) if isinstance(given, list) else str(given or "")
-        if not pattern or pattern in LOCALHOST or self._vars.get("inventory_hostname") != "localhost":
-            return
-        lookup: Any = lookup_loader.get("ansible.builtin.inventory_hostnames", loader=self._loader)
+    def _require_hosts(self, pattern: str) -> None:
+        """:raises Invalid: the pattern matches no host of the inventory, or the limit leaves none of them."""
         groups = self._vars.get("groups", {"all": []})
-        if not lookup.run([pattern], {"groups": groups}):
+        host = self._vars.get("inventory_hostname", "localhost")
+        if host != "localhost" and not context.CLIARGS.get("subset"):
+            return
+        if not pattern or pattern in LOCALHOST or matching(pattern, groups, self._loader):
+            require_limit_leaves_host(self.playbook.stem, host, pattern or "localhost", groups, self._loader)
+        else:
             names = [*groups["all"], *groups]
             close = match_ignoring_case(pattern, names)
             hint = f" Did you mean {close}?" if close in names else suggest_name(close, names)

@@ -20,7 +20,7 @@ options:
       - A token or a password needs this option. Without credentials, it only chooses among the clusters of the
         inventory.
       - Defaults to E(PVE_MOBILITY_HOSTS) (hosts separated by commas), then to E(PROXMOX_HOST) (a single host, as in
-        C(community.proxmox)).
+        C(community.proxmox)), then to E(PROXMOX_URL) (as in its inventory).
     type: list
     elements: str
   api_port:
@@ -72,8 +72,8 @@ options:
     default: 35s
 notes:
   - If no user, password or token is set, the task logs in as V(root@pam) through root's shell on a node. That is the
-    inventory host in O(api_host), the task's own host, or a host of the group C(pve_nodes). It then trusts only the
-    certificates that this node shows, whatever O(ca_path) and O(validate_certs) say.
+    inventory host in O(api_host), the task's own host, the node of its guest, or a host of the group C(pve_nodes). It
+    then trusts only the certificates that this node shows, whatever O(ca_path) and O(validate_certs) say.
   - A connection option that the task does not set is taken from the variable with C(pve_) before its name, such as
     C(pve_api_host), and otherwise from the environment.
   - The task works on the controller unless it needs its host, as

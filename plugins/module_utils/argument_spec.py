@@ -14,7 +14,9 @@ from typing import Any
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible.module_utils.common.parameters import env_fallback
 from ansible.module_utils.common.validation import check_type_dict
+from ansible.module_utils.errors import AnsibleFallbackNotFound
 
+from .api.connection import api_host_of_environment
 from .api.errors import Invalid
 from .common.quantity import parse_rate_mb, parse_seconds
 from .common.spelling import invalid_choice_message, match_ignoring_case, suggest_name
@@ -31,8 +33,15 @@ def _env_fallback(*names: str) -> dict[str, Any]:
     return {"fallback": (env_fallback, [*names])}
 
 
+def _api_host_fallback() -> str:
+    value = api_host_of_environment()
+    if value is None:
+        raise AnsibleFallbackNotFound
+    return value
+
+
 CONNECTION_SPEC: dict[str, dict[str, Any]] = {
-    "api_host": {"type": "list", "elements": "str", **_env_fallback("PVE_MOBILITY_HOSTS", "PROXMOX_HOST")},
+    "api_host": {"type": "list", "elements": "str", "fallback": (_api_host_fallback, [])},
     "api_port": {"type": "int", "default": 8006, **_env_fallback("PROXMOX_PORT")},
     "api_user": {"type": "str", **_env_fallback("PROXMOX_USER")},
     "api_password": {"type": "str", "no_log": True, **_env_fallback("PROXMOX_PASSWORD")},

@@ -19,6 +19,7 @@ description:
     something else.
   - In the inventory, a variable has the name of the playbook or of its role in front, such as C(migrate_parallel).
     Without that it works too, but is deprecated.
+  - A C(--limit) that the playbook would ignore is refused.
   - A value that Ansible has cut at a blank, as in C(-e rpo="15 min"), is returned whole.
   - A value that is none of the choices of O(role) is refused. A C(host) that is not in the inventory gets a warning.
 notes:

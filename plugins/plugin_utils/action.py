@@ -5,11 +5,11 @@
 from __future__ import annotations
 
 import gc
-import logging
 import os
 import sys
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager
+from dataclasses import dataclass
 from functools import cache, cached_property, partial
 from importlib import import_module
 from pathlib import Path
@@ -21,14 +21,13 @@ from ansible import context
 from ansible.errors import AnsibleActionFail, AnsibleError
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator, ModuleArgumentSpecValidator
 from ansible.module_utils.errors import UnsupportedError
-from ansible.module_utils.parsing.convert_bool import boolean
 from ansible.plugins.action import ActionBase
 from ansible.plugins.loader import fragment_loader
 from ansible.utils.display import Display
 from ansible.utils.plugin_docs import get_docstring
 
-from ..module_utils.api.connection import Connection, from_options
-from ..module_utils.api.rehearsal import is_rehearsal, with_simulated_connection
+from ..module_utils.api.connection import NOT_AS_ROOT, Connection, from_options
+from ..module_utils.api.rehearsal import with_simulated_connection
 from ..module_utils.api.trace import Trace, register_secrets, tracing
 from ..module_utils.api.writes import Writes
 from ..module_utils.argument_spec import (
@@ -52,13 +51,11 @@ from .commands import with_run_arguments
 from .extra_vars import cut_message, uncut
 from .internals import require_internals
 from .inventory_rehearsal import require_confined
-from .node_host import host_of
 from .reports import lists as list_report
 from .reports import maintenance as work_report
 from .reports import page
 from .stats import published
 from .terminal.printer import Terminal, interruptible
-from .workplace import ON_HOST, TaskSetup, reason_to_use_host
 
 MODULES = "ansible_collections.pve.mobility.plugins.modules"
 ROLES = Path(__file__).resolve().parents[2] / "roles"
@@ -74,8 +71,6 @@ _REPORTS = {
     "replication_info": list_report.write_copies,
     "replication_policy": list_report.write_policy,
 }
-
-log = logging.getLogger(__name__)
 
 
 @cache
@@ -96,6 +91,22 @@ def failed(error: MobilityError) -> dict[str, Any]:
     return {"failed": True, "msg": error.message, "failure": error.failure()}
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ClusterAccess:
+    """How a task reaches its cluster. By default, the controller uses the task's connection options.
+
+    :ivar login: the login through the inventory instead, or why the task has no way to its cluster.
+    :ivar reason_to_use_host: why its module runs on its host instead.
+    :ivar stays_on_host: the user has asked for that.
+    :ivar credentials: the names of the options and variables that have set its account.
+    """
+
+    login: Connection | MobilityError | None = None
+    reason_to_use_host: str | None = None
+    stays_on_host: bool = False
+    credentials: tuple[str, ...] = ()
+
+
 class Action(ActionBase):
     """Relative paths start at the folder from which Ansible is run, also for modules on this machine."""
 
@@ -106,8 +117,10 @@ class Action(ActionBase):
     """It has work to do on the controller even if its module runs on the host of the task."""
     _runs_on_hosts = True
     """Its module can do the work on the host of the task, if that has its own way to the API."""
+    _prefers_controller = False
+    """With a credential, it never does."""
     _can_use_pvesh = False
-    """Root's shell on a node is such a way."""
+    """Root's shell on a node is a way to the API."""
     _vars: dict[str, Any]
     _trace: Trace | None = None
     _job_report: BackgroundReport | None = None
@@ -296,8 +309,9 @@ class Action(ActionBase):
         arguments = normalize_arguments(spec, self.with_placement(spec, self.connected(arguments)))
         if isinstance(arguments.get("previous"), str):
             arguments["previous"] = read_document(arguments["previous"], "earlier result", _with_jobs)
-        found = self._inside(name, arguments) if self._is_here() else None
-        if found is None:
+        if self._is_here():
+            found = self._inside(name, arguments)
+        else:
             found = self.ordinary(f"pve.mobility.{name}", arguments)
             for line in found.pop("trace_lines", ()):
                 self._show_trace(line)
@@ -311,8 +325,7 @@ class Action(ActionBase):
                 self._report().plan(told.get("plan") or {}, told.get("step"))
         return found
 
-    def _inside(self, name: str, arguments: dict[str, Any]) -> dict[str, Any] | None:
-        """Return None without an API host: only an ordinary module asks the node on which it runs."""
+    def _inside(self, name: str, arguments: dict[str, Any]) -> dict[str, Any]:
         module = import_module(f"{MODULES}.{name}")
         if wrong := describe_bad_value(module.SPEC, arguments):
             return invalid_options_result(wrong)
@@ -324,7 +337,7 @@ class Action(ActionBase):
                 unsupported = isinstance(checked.errors[0], UnsupportedError)
                 what = f"Unsupported parameters for (pve.mobility.{name}) module: " if unsupported else ""
                 result = invalid_options_result(f"{what}{wrong[0]}")
-            elif options["api_host"] or is_rehearsal() or self._login:
+            else:
                 report = self._report()
                 with interruptible(report):
                     work = partial(self._perform, self.work_of(module))
@@ -337,16 +350,21 @@ class Action(ActionBase):
                         module=name,
                         connect=self.api_connection,
                     )
-            else:
-                return None
         if _invocation_is_wanted(self._vars):
             result["invocation"] = {"module_args": options}
         return dict(mask_secrets(result, checked._no_log_values))
 
     @cached_property
+    def _access(self) -> ClusterAccess:
+        return ClusterAccess()
+
+    @property
     def _login(self) -> Connection | MobilityError | None:
-        """The login through the inventory, or why it has failed. None if the task does not log in that way."""
-        return None
+        return self._access.login
+
+    @property
+    def _reason_to_use_host(self) -> str | None:
+        return self._access.reason_to_use_host
 
     def api_connection(self, options: Mapping[str, Any]) -> Connection:
         """Return the connection of the task. :raises MobilityError: it has none."""
@@ -384,7 +402,7 @@ class Action(ActionBase):
 
     def _is_elsewhere_by_choice(self) -> bool:
         """Return whether the collection has sent the task to another machine, which the user may not expect."""
-        return self._connection.transport != "local" and self._reason_to_use_host not in (None, ON_HOST)
+        return self._connection.transport != "local" and not self._is_here() and not self._access.stays_on_host
 
     @cached_property
     def _connection_options(self) -> dict[str, Any]:
@@ -397,32 +415,6 @@ class Action(ActionBase):
                 if not checked.error_messages:
                     return normalize_options(dict(checked.validated_parameters), CONNECTION_SPEC)
         return {}
-
-    @cached_property
-    def _reason_to_use_host(self) -> str | None:
-        if boolean(self._templar.template(self._vars.get(ON_HOST, False)), strict=False):
-            return ON_HOST
-        if not self._connection_options or self._login:
-            return None
-        environment: dict[str, Any] = {}
-        self._compute_environment_string(environment)
-        spec = getattr(import_module(f"{MODULES}.{self.name}"), "SPEC", {})
-        paths = [name for name, row in spec.items() if row.get("type") == "path" and name not in CONNECTION_SPEC]
-        setup = TaskSetup(
-            options=self._connection_options,
-            names_api_host="api_host" in self.connected(self._task.args) or bool(environment.keys() & _HOST_VARIABLES),
-            files=tuple(str(self._task.args[name]) for name in paths if self._task.args.get(name) and name != "report"),
-            is_local=self._connection.transport == "local",
-            is_delegated=bool(self._task.delegate_to),
-            becomes=bool(self._connection.become),
-            python=self.python,
-            host=partial(host_of, self),
-        )
-        with self._environment():
-            reason = reason_to_use_host(setup)
-        if reason is not None:
-            log.info("the task runs on its host, because %s", reason)
-        return reason
 
     @property
     def python(self) -> str:
@@ -451,12 +443,17 @@ class Action(ActionBase):
         # Ansible would run it in the folder of the playbook, which may be that of the installed collection.
         folder = self._loader.get_basedir()
         self._loader.set_basedir(os.getcwd())
+        environment = self._task.environment
+        if name.startswith("pve.mobility.") and self._access.credentials:
+            earlier = environment if isinstance(environment, list) else [environment]
+            self._task.environment = [*earlier, {NOT_AS_ROOT: ", ".join(self._access.credentials)}]
         try:
             return dict(
                 self._execute_module(name, arguments, task_vars=self._vars, wrap_async=bool(self._task.async_val))
             )
         finally:
             self._loader.set_basedir(folder)
+            self._task.environment = environment
 
 
 def avoid_system_proxies() -> None:

@@ -33,6 +33,3 @@ class NodeAction(InventoryAction):
     def work_of(self, module: ModuleType) -> Work:
         """Give the module the shell of the host. Reports also need ``cluster_info``, which has no use for one."""
         return partial(module.work, host=host_of(self)) if module.__name__.endswith(self.name) else module.work
-
-    def _is_here(self) -> bool:
-        return True

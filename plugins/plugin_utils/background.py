@@ -16,6 +16,7 @@ import signal
 import traceback
 from collections.abc import Callable, Iterable, Mapping
 from multiprocessing.connection import Connection, Pipe
+from types import SimpleNamespace
 from typing import Any, NoReturn
 
 from ansible.errors import AnsibleError
@@ -88,7 +89,9 @@ def _detach() -> None:
     # Closed numbers would be given out again, while objects of the worker still use them.
     for name in os.listdir("/dev/fd"):
         os.dup2(nothing, int(name))
-    Display()._final_q = None
+    # Without a queue, Ansible would print by itself, under a lock that only the thread which has forked can get.
+    nowhere: Any = SimpleNamespace(send_display=lambda *_arguments, **_options: None)
+    Display()._final_q = nowhere
 
 
 def _watch(work: Callable[[], Result], seconds: int) -> Result:

@@ -5,15 +5,17 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
 
 from ansible import context
+from ansible.errors import AnsibleError, AnsibleValueOmittedError
 from ansible.module_utils.parsing.convert_bool import boolean
 from ansible.playbook.play_context import PlayContext
 from ansible.plugins.loader import become_loader, connection_loader
 
 from ..module_utils.api.errors import NotFound
+from ..module_utils.common.ignoring import ignoring, log_ignored
 from .action import Action
 
 Login = dict[str, Any]
@@ -23,6 +25,12 @@ _LOGIN_VARIABLE = re.compile(
     r"ansible_(host|host_key_checking|user|port|password|connection|timeout|pipelining|executable|python_interpreter"
     r"|(ssh|private_key|become|sudo|su|doas|shell|scp|sftp|paramiko|libssh)(_\w+)?)"
 )
+_ADDRESSES = ("ansible_ssh_host", "ansible_host")
+"""If both are set, SSH takes the first."""
+_DESTINATION = frozenset(
+    {*_ADDRESSES, "ansible_connection", "ansible_port", "ansible_ssh_port", "ansible_ssh_common_args"}
+)
+"""The variables without which a connection may reach another machine."""
 _SSH_PASSWORDS = frozenset({"ansible_password", "ansible_ssh_pass", "ansible_ssh_password"})
 _BECOME_PASSWORDS = frozenset({"ansible_become_pass", "ansible_become_password"})
 
@@ -32,11 +40,41 @@ def logins_of(action: Action, host: str) -> list[Login]:
 
     The variables of a play may be meant for its own hosts, such as guests or the controller.
     """
-    known = action._vars["hostvars"][host]
-    of_inventory = {"ansible_host": host, **{name: known[name] for name in known if name.startswith("ansible_")}}
+    known = action._vars["hostvars"].raw_get(host)
+    templar = action._templar.copy_with_new_env(available_variables=known)
+    of_inventory, failures = _resolved(known, lambda name: name.startswith("ansible_"), templar)
     of_play = {name: value for name, value in _of_delegated_task(action, host).items() if not _is_local(name, value)}
+    of_inventory = {"ansible_host": host} | of_inventory
     combined = of_inventory | of_play
-    return [combined] if combined == of_inventory else [combined, of_inventory]
+    # Without the play's variables, the inventory's login would lead elsewhere.
+    is_complete = _DESTINATION.isdisjoint(failures)
+    return [combined, of_inventory] if is_complete and combined != of_inventory else [combined]
+
+
+def address_of(action: Action, host: str) -> str:
+    """Return the name or address to which Ansible connects for a host of the inventory."""
+    known = action._vars["hostvars"].raw_get(host)
+    templar = action._templar.copy_with_new_env(available_variables=known)
+    found, failures = _resolved(known, _ADDRESSES.__contains__, templar)
+    if failures:
+        with ignoring(AnsibleError):
+            found = _of_delegated_task(action, host)
+    return str(next((found[name] for name in _ADDRESSES if name in found), host))
+
+
+def _resolved(
+    variables: Mapping[str, Any], is_wanted: Callable[[str], object], templar: Any
+) -> tuple[Login, dict[str, AnsibleError]]:
+    """Return the values of the wanted variables, and the errors of those that have none. An omitted one is not set."""
+    found, failures = {}, {}
+    for name in filter(is_wanted, variables):
+        try:
+            found[name] = templar.template(variables[name])
+        except AnsibleValueOmittedError as omitted:
+            log_ignored(omitted)
+        except AnsibleError as problem:
+            failures[name] = problem
+    return found, failures
 
 
 def _is_local(name: str, value: Any) -> bool:
@@ -54,7 +92,11 @@ def _of_delegated_task(action: Action, host: str) -> Login:
     found, name = manager.get_delegated_vars_and_hostname(action._templar, task, {"inventory_hostname": host})
     variables = found["ansible_delegated_vars"][name]
     templar = action._templar.copy_with_new_env(available_variables=variables)
-    return {name: templar.template(value) for name, value in variables.items() if _LOGIN_VARIABLE.fullmatch(name)}
+    login, failures = _resolved(variables, _LOGIN_VARIABLE.fullmatch, templar)
+    # A delegated task does not read all variables either, such as the password of a sudo that it does not use.
+    for name in _DESTINATION.intersection(failures):
+        raise failures[name]
+    return login
 
 
 def connect(parent: Action, host: str, login: Mapping[str, Any]) -> Action:
@@ -68,7 +110,7 @@ def connect(parent: Action, host: str, login: Mapping[str, Any]) -> Action:
     task.environment = []
     play_context = PlayContext()
     play_context.no_log = task.no_log
-    play_context.remote_addr = variables["ansible_host"]
+    play_context.remote_addr = variables.get("ansible_ssh_host", variables["ansible_host"])
     transport = variables.get("ansible_connection", context.CLIARGS.get("connection") or "ssh")
     connection: Any = connection_loader.get(transport, play_context)
     if connection is None:

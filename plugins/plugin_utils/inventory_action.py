@@ -4,22 +4,18 @@
 
 from __future__ import annotations
 
-import os
 from contextlib import closing
 from functools import cached_property
 from typing import Any
 
-from ..module_utils.api.connection import CREDENTIALS, Connection
 from ..module_utils.api.errors import MobilityError, NotFound
 from ..module_utils.api.session import Session
 from ..module_utils.execution.node.host import Host
 from ..module_utils.inputs.guests import typed_guest_names
 from ..module_utils.surface import Call, Work
-from .action import Action
+from .action import Action, ClusterAccess
+from .door.entry import enter
 from .inventory_shell import InventoryShell, left_out_warning
-
-_OF_TRIALS = ("PVE_MOBILITY_REHEARSAL", "MOLECULE_SCENARIO_")
-"""How the environment variables of rehearsals and Molecule scenarios begin. Their inventories may have real nodes."""
 
 
 class InventoryAction(Action):
@@ -33,25 +29,8 @@ class InventoryAction(Action):
             return super().run(tmp, task_vars)
 
     @cached_property
-    def _login(self) -> Connection | MobilityError | None:
-        if self._has_credentials() or not self._connection_options:
-            return None
-        if any(name.startswith(_OF_TRIALS) for name in os.environ):
-            return None
-        # A task with a token does not pay for the import.
-        from .inventory_login import InventoryLogin
-
-        try:
-            return InventoryLogin(self, self._connection_options).connection()
-        except MobilityError as error:
-            return error
-
-    def _has_credentials(self) -> bool:
-        """Return whether the user has set any credential, even an empty one. Root must never stand in for it."""
-        for name, variable in CREDENTIALS.items():
-            if name in self._task.args or f"pve_{name}" in self._vars or variable in os.environ:
-                return True
-        return any(self._connection_options.get(name) is not None for name in CREDENTIALS)
+    def _access(self) -> ClusterAccess:
+        return enter(self)
 
     def _perform(self, work: Work, call: Call) -> dict[str, Any]:
         self._session = call.session

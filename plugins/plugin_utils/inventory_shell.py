@@ -14,14 +14,14 @@ from ..module_utils.common.ignoring import ignoring, log_ignored
 from ..module_utils.common.quantity import format_short_list
 from ..module_utils.execution.node.host import Host
 from .action import Action
-from .delegation import connect, logins_of
+from .delegation import address_of, connect, logins_of
 from .node_host import host_of
 
 
 class InventoryShell:
     """The hosts of nodes. A host is tried if it has the node's name, with any domain, or its address.
 
-    If there is no such host, those of the group ``pve_nodes`` are.
+    If there is no such host, those of the group ``pve_nodes`` and of ``api_host`` are.
     """
 
     def __init__(self, action: Action) -> None:
@@ -88,12 +88,18 @@ class InventoryShell:
         if (session, host) not in self._nodes:
             self._nodes[session, host] = None
             with ignoring(AnsibleError, MobilityError):
-                self._nodes[session, host] = self._log_in(session, host).prove(session, None)
+                self._nodes[session, host] = self.log_in(session, host).prove(session, None)
         return self._nodes[session, host]
 
     @property
     def _group(self) -> list[str]:
         return list(self._action._vars["groups"].get("pve_nodes", ()))
+
+    @property
+    def _api_hosts(self) -> list[str]:
+        """The hosts that the user has called nodes by naming them in ``api_host``."""
+        named = self._action._connection_options.get("api_host") or ()
+        return [host for host in named if host in self._action._vars["groups"]["all"]]
 
     def _fitting(self, session: Session, node: str) -> list[str]:
         """Return the hosts with the node's name, or if there is none, those with its address."""
@@ -108,8 +114,12 @@ class InventoryShell:
         with ignoring(PermissionDenied):
             rows = session.get("/cluster/status", fresh=60.0)
         address = next((row.get("ip") for row in rows if row.get("id") == f"node/{node}"), node)
-        hosts = variables["groups"]["all"]
-        return [host for host in hosts if variables["hostvars"][host].get("ansible_host", host) in (address, node)]
+        found = []
+        for host in variables["groups"]["all"]:
+            own = address_of(self._action, host)
+            if own == address or own.partition(".")[0] == node:
+                found.append(host)
+        return found
 
     def _candidates(self, session: Session, node: str) -> Iterator[str]:
         yield from self._fitting(session, node)
@@ -123,19 +133,19 @@ class InventoryShell:
             if host not in tried:
                 tried.add(host)
                 try:
-                    found = self._log_in(session, host)
+                    found = self.log_in(session, host)
                     found.prove(session, node)
                 except MobilityError as error:
                     problem = error
                 else:
                     return found
         if not tried:
-            for host in self._group:
+            for host in [*self._group, *self._api_hosts]:
                 if self._node_of(session, host) == node:
-                    return self._log_in(session, host)
+                    return self.log_in(session, host)
         raise problem
 
-    def _log_in(self, session: Session, host: str) -> Host:
+    def log_in(self, session: Session, host: str) -> Host:
         """Return the shell of a host that has answered as a node of the cluster.
 
         :raises MobilityError: of the first way to log in, if none works.

@@ -74,6 +74,7 @@ LAYERS = (
     Layer("plugins/module_utils/old_calls", allowed=(UTILS,)),
     Layer("plugins/module_utils/common", allowed=()),
     Layer("plugins/callback", allowed=("ansible", UTILS, PLUGIN_UTILS)),
+    Layer("plugins/lookup", allowed=("ansible", PLUGIN_UTILS)),
     Layer("plugins/filter", allowed=("ansible", UTILS)),
     Layer("plugins/modules", allowed=("ansible.module_utils", UTILS), forbidden=("proxmoxer", "requests")),
     Layer("plugins/action", allowed=("ansible", UTILS, PLUGIN_UTILS)),

@@ -8,9 +8,10 @@ import os
 import re
 import threading
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
+from ..common.ignoring import ignoring
 from .errors import Invalid
 from .trace import register_secrets
 
@@ -30,6 +31,11 @@ CREDENTIALS = {
     "api_token_secret": "PROXMOX_TOKEN_SECRET",
 }
 """The options by which a user chooses an account, with their environment variables."""
+URL_VARIABLE = "PROXMOX_URL"
+HOST_VARIABLES = ("PVE_MOBILITY_HOSTS", "PROXMOX_HOST", URL_VARIABLE)
+"""The environment variables for ``api_host``. The first one that is set counts, even if it is empty."""
+NOT_AS_ROOT = "PVE_MOBILITY_CREDENTIALS"
+"""Tells a module on a host which credentials its task has. Those of the controller's shell do not reach it."""
 TICKET_COMMAND = ("perl", "-MPVE::AccessControl", "-e", "print PVE::AccessControl::assemble_ticket('root@pam')")
 """Prints a ticket for root on a node. For two hours, the API takes it as a password, and asks for no second factor."""
 
@@ -96,18 +102,36 @@ class Connection:
 def from_options(options: Mapping[str, Any]) -> Connection:
     """Validate the connection options of a module, and return the connection.
 
+    Without an API host, it is that of the node on which this runs. Only a task without any credential is root there.
+
     :raises Invalid: user or credentials are missing or contradict each other.
     """
-    port = options.get("api_port") or 8006
     hosts = api_hosts(options)
     timeout = float(options.get("api_timeout") or TIMEOUT)
     verify: bool | str = options.get("validate_certs", True)
     if verify and options.get("ca_path"):
         verify = options["ca_path"]
-    if not hosts:
-        # On a node itself, root needs no credentials.
-        verify = CA if not os.path.exists(OWN_CERTIFICATE) else False
-        return Connection((f"localhost:{port}",), "root@pam", verify=verify, timeout=timeout)
+    if hosts:
+        return replace(account_of(options), hosts=hosts, verify=verify, timeout=timeout)
+    account = Connection((), "root@pam")
+    if any(options.get(name) is not None for name in CREDENTIALS):
+        account = account_of(options)
+        if not os.path.exists(CA):
+            raise Invalid("A token or a password needs api_host (or PROXMOX_HOST): set it to a node of the cluster.")
+    elif NOT_AS_ROOT in os.environ:
+        raise Invalid(
+            f"The credentials of this task ({os.environ[NOT_AS_ROOT]}) do not reach its host, and root does not stand"
+            " in for them: set them as variables, such as pve_api_token_secret, with pve_api_host."
+        )
+    verify = CA if not os.path.exists(OWN_CERTIFICATE) else False
+    return replace(account, hosts=(f"localhost:{options.get('api_port') or 8006}",), verify=verify, timeout=timeout)
+
+
+def account_of(options: Mapping[str, Any]) -> Connection:
+    """Return the user with the password or token, as a connection without hosts.
+
+    :raises Invalid: user or credentials are missing or contradict each other.
+    """
     # Files and vaults often end with a line break, which a header cannot hold.
     given = (str(options.get(name) or "").strip() for name in ("api_user", "api_token_id", "api_token_secret"))
     user, token_name, secret = given
@@ -134,15 +158,18 @@ def from_options(options: Mapping[str, Any]) -> Connection:
             f"No credentials for {user}: set api_token_id and api_token_secret (PROXMOX_TOKEN_ID,"
             " PROXMOX_TOKEN_SECRET), or api_password (PROXMOX_PASSWORD)."
         )
-    return Connection(
-        hosts,
-        user,
-        password=password or None,
-        token_name=token_name or None,
-        token_secret=secret or None,
-        verify=verify,
-        timeout=timeout,
-    )
+    return Connection((), user, password=password or None, token_name=token_name or None, token_secret=secret or None)
+
+
+def api_host_of_environment() -> str | None:
+    """Return the value of the first of :data:`HOST_VARIABLES` that is set."""
+    name = next((name for name in HOST_VARIABLES if name in os.environ), None)
+    if name == URL_VARIABLE and os.environ[name].strip():
+        # The inventory of community.proxmox reads it as any URL, whose port is that of HTTPS.
+        with ignoring(Invalid):
+            return with_port(os.environ[name].strip(), 443)
+        return None
+    return None if name is None else os.environ[name]
 
 
 def api_hosts(options: Mapping[str, Any]) -> tuple[str, ...]:

@@ -379,7 +379,6 @@ def _ticket_of_root() -> str:
     except (OSError, subprocess.SubprocessError):
         raise Invalid(
             "Without api_host the module must run as root on a Proxmox VE node: set api_host (or PROXMOX_HOST)."
-            " To log in through the inventory instead, unset every user, password and token."
         ) from None
     return result.stdout
 

@@ -12,63 +12,12 @@ from pathlib import Path
 import pytest
 
 from pve_lab.__main__ import main
-from pve_lab.handout import write_inventory
 from pve_lab.http.ca import Authority
-from tests.helpers.harness import HUNG, Outcome, controller, running_lab
-from tests.helpers.ready import run
+from tests.helpers.harness import running_lab
+from tests.integration.api.site import Site, ok, reads, refused
 
+JOB = {"async": 300, "poll": 1}
 CLUSTER = {"nodes": ["pve1", "pve2", "pve3"], "guests": {100: {"node": "pve2", "disk": "shared:8G"}}}
-
-
-class Site:
-    """A lab, its inventory, and a user who has nothing else."""
-
-    def __init__(self, lab, folder):
-        self.lab, self.folder = lab, folder
-        self.hosts = json.loads(write_inventory(lab.info, folder).read_bytes())["pve_nodes"]["hosts"]
-        self.forget()
-        for name, host in self.hosts.items():
-            ssh = Path(host["ansible_ssh_executable"])
-            note = f'case "$*" in *assemble_ticket*) echo {name} >>{folder}/asked ;; esac'
-            ssh.write_text(ssh.read_text().replace("\n", f"\n{note}\n", 1))
-
-    def forget(self):
-        (self.folder / "asked").write_text("")
-        self.lab.control("DELETE", "/requests")
-
-    @property
-    def asked(self):
-        return (self.folder / "asked").read_text().split()
-
-    def write(self, name, content):
-        (self.folder / name).write_text(json.dumps(content))
-        return str(self.folder / name)
-
-    def run(self, *words, nodes=None, others=None, environment=None):
-        groups = {"pve_nodes": {"hosts": self.hosts if nodes is None else nodes}, "others": {"hosts": others or {}}}
-        known = controller(self.lab).items()
-        bare = {name: value for name, value in known if not name.startswith(("PROXMOX_", "PVE_MOBILITY_HOSTS"))}
-        command = ["ansible-playbook", "-i", self.write("inventory.json", groups), *words]
-        done = run(command, self.folder, bare | (environment or {}), HUNG)
-        return Outcome(done.returncode, done.stdout + done.stderr)
-
-    def play(self, *tasks, on="localhost", **more):
-        return self.run(self.write("play.yml", [{"hosts": on, "gather_facts": False, "tasks": tasks}]), **more)
-
-
-def reads(name, **options):
-    """Return a task that fails unless it reads that cluster."""
-    task = {"pve.mobility.cluster_info": {"subset": ["cluster"], **options}, "register": "got"}
-    return task | {"failed_when": f"got.name | default('') != '{name}'"}
-
-
-def refused(kind, **options):
-    return reads("", **options) | {"failed_when": f"got.failure.kind | default('') != '{kind}'"}
-
-
-def ok(outcome):
-    assert outcome.code == 0, outcome.text
-    return outcome.text
 
 
 @pytest.fixture
@@ -110,7 +59,7 @@ def test_no_credential_falls_back_to_root(site):
 
 def test_only_hosts_that_are_named_as_nodes_are_asked(site):
     said = site.play(reads("one"), nodes={}, others=site.hosts)
-    assert said.code and "pve_nodes" in said and "PROXMOX_TOKEN_ID" in said
+    assert said.code and "pve_nodes" in said and "PROXMOX_TOKEN_ID" in said and "pve_api_host=pve1" in said
     by_address = reads("one", api_host=site.lab.info["nodes"]["pve3"])
     ok(site.play(by_address, reads("one") | {"delegate_to": "pve1"}, nodes={}, others=site.hosts))
     ok(site.play(reads("one"), on="pve2", nodes={}, others=site.hosts))
@@ -223,3 +172,45 @@ def test_the_group_does_not_stand_in_for_another_cluster_or_a_token(site):
     ok(site.play(refused("invalid", api_host="")))
     with_token = {"staging": staging | {"pve_api_token_id": "mine"}}
     ok(site.play(refused("invalid"), reads("one") | {"delegate_to": "pve1"}, others=with_token))
+
+
+def test_a_loop_logs_in_once_and_keeps_its_ticket_out_of_files(site):
+    search = {"ansible.builtin.shell": f"! grep -rs 'PVE:root@pa[m]:' $ANSIBLE_HOME/tmp {site.folder} >&2"}
+    ok(site.play(reads("one") | {"loop": [1, 2, 3]}, search))
+    assert site.asked == ["pve1"]
+    assert [row["path"] for row in site.lab.requests()].count("/access/ticket") == 1
+
+
+def test_each_item_of_a_loop_gets_its_own_cluster(site, other):
+    nodes = {"one": site.hosts["pve1"], "two": other.hosts["pve1"]}
+    loop = {"loop": ["one", "two", "one"], "failed_when": "got.name != item"}
+    ok(
+        site.play(
+            reads("", api_host="{{ item }}") | loop, reads("") | loop | {"delegate_to": "{{ item }}"}, nodes=nodes
+        )
+    )
+
+
+def test_a_job_ends_although_it_prints_its_requests(site):
+    play = [{"hosts": "localhost", "gather_facts": False, "tasks": [reads("one", subset=["all"]) | JOB]}]
+    ok(site.run(site.write("play.yml", play), "-vvv"))
+
+
+def test_the_login_works_wherever_a_delegated_task_does(site):
+    variables = {
+        "ansible_become_password": "{{ of_the_play }}",
+        "ansible_ssh_private_key_file": "{{ own_key | default(omit) }}",
+        "ansible_sudo_flags": "{{ never_defined }}",
+    }
+    host = site.hosts["pve1"] | variables
+    host["ansible_ssh_host"] = host.pop("ansible_host")
+    ok(site.play(reads("one") | {"vars": {"of_the_play": "sesame"}}, nodes={"alias.invalid": host}))
+
+
+def test_a_credential_of_the_shell_does_not_turn_into_root_on_a_node(site):
+    ssh = Path(site.hosts["pve1"]["ansible_ssh_executable"])
+    # As real SSH does.
+    ssh.write_text(ssh.read_text().replace("export ", f"unset {' '.join(site.lab.environment)}; export "))
+    task = refused("invalid") | {"vars": {"pve_run_on_host": True}}
+    shown = {"ansible.builtin.debug": {"var": "got.msg"}}
+    assert "PROXMOX_TOKEN_ID" in ok(site.play(task, shown, on="pve1", environment=site.lab.environment))

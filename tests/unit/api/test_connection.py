@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.pve.mobility.plugins.module_utils.api import connection
 from ansible_collections.pve.mobility.plugins.module_utils.api.connection import from_options
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
     ApiError,
@@ -81,3 +82,35 @@ def test_a_missing_privilege_is_named_with_its_path() -> None:
     error = error_from_answer(403, "Permission check failed (/vms/100, VM.Migrate)", None, "POST", "/x", "pve1")
     assert "VM.Migrate on /vms/100" in error.message
     assert (error.details["path"], error.details["privileges"]) == ("/vms/100", ["VM.Migrate"])
+
+
+@pytest.mark.parametrize("name", ["api_user", "api_password", "api_token_id", "api_token_secret"])
+def test_an_empty_credential_is_not_root_on_a_node(name, monkeypatch):
+    monkeypatch.setattr(connection, "CA", __file__)
+    with pytest.raises(Invalid):
+        from_options({name: ""})
+
+
+def test_a_token_without_a_host_is_used_on_a_node_and_refused_elsewhere(monkeypatch):
+    token = {"api_token_id": "a@pve!t", "api_token_secret": "s"}
+    monkeypatch.setattr(connection, "CA", f"{__file__}.missing")
+    with pytest.raises(Invalid, match="needs api_host"):
+        from_options(token)
+    monkeypatch.setattr(connection, "CA", __file__)
+    found = from_options(token)
+    assert (found.hosts, found.user, found.token_name) == (("localhost:8006",), "a@pve", "t")
+
+
+@pytest.mark.parametrize(
+    ("environment", "host"),
+    [
+        ({"PROXMOX_URL": "https://pve1:8006/"}, "pve1:8006"),
+        ({"PROXMOX_URL": "https://proxy.example.org"}, "proxy.example.org:443"),
+        ({"PROXMOX_URL": "https://pve1:8006", "PROXMOX_HOST": "pve2"}, "pve2"),
+        ({"PROXMOX_URL": "https://pve1:8006", "PROXMOX_HOST": ""}, ""),
+        ({"PROXMOX_URL": "not a URL"}, None),
+    ],
+)
+def test_the_url_of_a_dynamic_inventory_is_the_last_api_host(environment, host, monkeypatch):
+    monkeypatch.setattr("os.environ", environment)
+    assert connection.api_host_of_environment() == host

@@ -41,6 +41,10 @@ class NodeLogin:
     members: Mapping[str, Mapping[str, Any]]
     ticket: RootTicket
 
+    @property
+    def addresses(self) -> set[str]:
+        return {member["ip"] for member in self.members.values() if "ip" in member}
+
 
 def parse_login(host: str, of_ticket: Output, of_files: Output) -> NodeLogin | None:
     """Return what a host has answered to :data:`LOGIN_LINES`, or None if it does not have Proxmox VE.

@@ -21,15 +21,19 @@ sub assemble_ticket {
 """
 
 
+def with_logins(cluster, folder):
+    (folder / "host_vars").mkdir()
+    api_hosts = cluster.lab.info["nodes"] | cluster.lab.info.get("remote", {}).get("nodes", {})
+    for name, root in cluster.roots.items():
+        root.write("/etc/perl/PVE/AccessControl.pm", ACCESS_CONTROL)
+        (folder / f"host_vars/{name}.yml").write_text(f"pve_api_port: {api_hosts[name].rpartition(':')[2]}\n")
+    return cluster
+
+
 @pytest.fixture
 def cluster(start, tmp_path):
-    made = start(Lab.from_dict({"nodes": ["pve1", "pve2"], "guests": {100: {"node": "pve1", "disk": "shared:1G"}}}))
-    (tmp_path / "host_vars").mkdir()
-    for name, root in made.roots.items():
-        root.write("/etc/perl/PVE/AccessControl.pm", ACCESS_CONTROL)
-        port = made.lab.info["nodes"][name].rpartition(":")[2]
-        (tmp_path / f"host_vars/{name}.yml").write_text(f"pve_api_port: {port}\n")
-    return made
+    lab = Lab.from_dict({"nodes": ["pve1", "pve2"], "guests": {100: {"node": "pve1", "disk": "shared:1G"}}})
+    return with_logins(start(lab), tmp_path)
 
 
 def test_root_and_a_user_with_sudo_log_in_and_no_ticket_is_shown(cluster, tmp_path):
@@ -48,3 +52,39 @@ def test_root_and_a_user_with_sudo_log_in_and_no_ticket_is_shown(cluster, tmp_pa
 
     said = cluster.play(playbook, environment=bare, fails=True, ansible_become=False, ansible_user="admin")
     assert "check that Ansible is root there" in said
+
+
+def test_a_refusal_prints_the_command_for_an_inventory_with_aliases_and_sudo(cluster, tmp_path):
+    inventory = tmp_path / "inventory.json"
+    login = json.loads(inventory.read_bytes())["pve_nodes"]["hosts"]["pve2"]
+    del login["ansible_become"]
+    login["pve_api_port"] = cluster.lab.info["nodes"]["pve2"].rpartition(":")[2]
+    inventory.write_text(json.dumps({"proxmox": {"hosts": {"rack7": login}}}))
+    bare = {name: None for name in cluster.lab.environment if name != "PVE_MOBILITY_SPEED"} | {"no_proxy": "*"}
+    assert "-e pve_api_host=rack7 -b pve.mobility.status" in cluster.play("status", environment=bare, fails=True)
+    assert "through rack7" in cluster.play("status", "-e", "pve_api_host=rack7", "-b", environment=bare)
+
+
+def test_a_play_for_a_node_changes_its_cluster_whatever_the_group_and_the_shell_name(start, tmp_path):
+    guests = {100: {"node": "pve1", "disk": "shared:1G"}}
+    remote = {
+        "name": "staging",
+        "node_defaults": {"address": "10.0.1.1<n>"},
+        "nodes": ["new1", "new2"],
+        "guests": {100: guests[100] | {"node": "new1"}},
+    }
+    lab = Lab.from_dict({"nodes": ["pve1"], "guests": guests, "remote": remote})
+    cluster = with_logins(start(lab), tmp_path)
+    task = {"pve.mobility.migrate": {"guest": 100, "target": "new2"}}
+    playbook = tmp_path / "play.yml"
+    playbook.write_text(json.dumps([{"hosts": "new2", "gather_facts": False, "tasks": [task]}]))
+
+    said = cluster.play(playbook, environment={"no_proxy": "*"}, fails=True)
+    assert "new2 is a node of another cluster than PVE_MOBILITY_HOSTS names" in said
+    assert not any("assemble_ticket" in command for command in cluster.commands())
+
+    without_token = {name: None for name in cluster.lab.environment if name != "PVE_MOBILITY_SPEED"}
+    said = cluster.play(playbook, environment=without_token | {"no_proxy": "*", "PROXMOX_HOST": "pve1"})
+    assert "working on staging as root@pam" in said
+    assert 100 in lab.cluster.remote.nodes["new2"].running
+    assert cluster.lab.writes() == []

@@ -1,0 +1,184 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Observes the facts that :func:`choose` reads, each at most once."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Mapping, Sequence
+from contextlib import closing
+from functools import cached_property
+from multiprocessing import parent_process
+from pathlib import Path
+from typing import Any
+
+from ansible.errors import AnsibleError
+
+from ...module_utils.api.connection import from_options
+from ...module_utils.api.errors import Conflict, Invalid, MobilityError, NodeUnreachable
+from ...module_utils.api.session import Session
+from ...module_utils.api.transport import HAS_PROXMOXER
+from ...module_utils.common.ignoring import ignoring, log_ignored
+from ..action import Action
+from ..inventory_shell import InventoryShell
+from ..node_groups import NODE_GROUPS
+from ..node_host import host_of
+from ..run_marks import read_note, write_note
+from .choice import CONTROLLER, HostKind, Said
+from .hosts import LOOPBACK, Hosts, resolve, short_name
+from .login import InventoryLogin
+from .shells import Shells, probe_lines
+
+
+class Observations:
+    """What the hosts and the API answer one task. ``Seen`` describes the methods."""
+
+    def __init__(self, action: Action, options: Mapping[str, Any], said: Said, hosts: Hosts) -> None:
+        self._action = action
+        self._options = options
+        self._said = said
+        self._hosts = hosts
+        self._shells = Shells(action, said, hosts)
+
+    @cached_property
+    def login(self) -> InventoryLogin:
+        return InventoryLogin(self._action, self._options, self._said, hosts=self._hosts, shells=self._shells)
+
+    # ------------------------------------------------ root's shell
+
+    def earlier_hosts(self) -> tuple[str, ...]:
+        return self.login.earlier_hosts
+
+    def kind_by_shell(self, host: str) -> HostKind:
+        if self._shells.ask(host):
+            return HostKind.NODE
+        return HostKind.SILENT if host in self._shells.errors else HostKind.NO_NODE
+
+    def controller_has(self, hosts: Sequence[str]) -> bool:
+        login = self._shells.ask(CONTROLLER)
+        if login is None:
+            return False
+        nodes = {node.lower() for node in login.members}
+        for host in hosts:
+            addresses = self._hosts.resolve(host)
+            if not addresses.isdisjoint(login.addresses) or (not addresses and host.lower() in nodes):
+                return True
+            if self._shells.is_this_machine(host, login):
+                return True
+        return False
+
+    def controller_answers_at(self, api_hosts: Sequence[str]) -> bool:
+        login = self._shells.ask(CONTROLLER)
+        if login is None:
+            return False
+        for api_host in api_hosts:
+            addresses = resolve(api_host)
+            # Any other port of this machine may be a tunnel.
+            is_own = not addresses.isdisjoint(LOOPBACK) and api_host.endswith(":8006")
+            if is_own or not addresses.isdisjoint(login.addresses):
+                return True
+        return False
+
+    def place_has_connection(self) -> bool:
+        return self._probes[0]
+
+    def place_has_own_api(self) -> bool:
+        return self._probes[1]
+
+    @cached_property
+    def _probes(self) -> tuple[bool, bool]:
+        said = self._said
+        if not said.credentials:
+            # They are part of the command for the ticket.
+            self._shells.ask(CONTROLLER if said.is_local and said.place not in said.own_hosts else said.place)
+            return self._shells.probes
+        with ignoring(MobilityError):
+            of_connection, of_api = host_of(self._action).run_lines(probe_lines(self._action.python, or_api_host=True))
+            return of_connection.rc == 0, of_api.rc == 0
+        return False, False
+
+    # ------------------------------------------------ the task's credential
+
+    @cached_property
+    def _session(self) -> Session:
+        return Session(from_options(self._options))
+
+    def controller_lacks(self) -> str | None:
+        if not HAS_PROXMOXER:
+            return "the Python of Ansible lacks proxmoxer"
+        ca_path = self._options["ca_path"]
+        has_other_rights = self._said.becomes or not self._said.is_local
+        if has_other_rights and ca_path and self._options["validate_certs"] and not os.access(ca_path, os.R_OK):
+            return f"the controller cannot read {ca_path}"
+        return None
+
+    def unwritable_file(self) -> str | None:
+        return next((path for path in self._said.files if not _is_writable(path)), None)
+
+    def api_problem(self) -> str | None:
+        try:
+            self._session.get("/version")
+        except NodeUnreachable as error:
+            log_ignored(error)
+            return f"the controller does not reach the API ({error.message.rstrip('.')})"
+        except MobilityError as error:
+            log_ignored(error)
+            return f"the controller cannot use the API ({error.message.rstrip('.')})"
+        return None
+
+    def is_named_as_node(self, host: str) -> bool:
+        groups = self._hosts.groups
+        if host in self._said.guest_nodes or any(host in groups.get(name, ()) for name in NODE_GROUPS):
+            return True
+        return short_name(host) in map(str.lower, self._node_names())
+
+    def _node_names(self) -> list[str]:
+        """Return the nodes of the cluster that the shell's variable names."""
+        if not self._said.credentials:
+            logins = filter(None, map(self._shells.ask, self._said.hosts_at_api))
+            return [node for login in logins for node in login.members]
+        key = self._key("nodes")
+        if not read_note(key):
+            with ignoring(MobilityError):
+                write_note(key, {row["node"]: True for row in self._session.get("/nodes")})
+        return list(read_note(key))
+
+    def kind_by_api(self, host: str) -> HostKind:
+        if host == self._said.place and not self._said.is_local:
+            return self._prove(host, is_place=True)
+        # Nothing else needs this host's shell, which may cost the timeout of SSH. Once in a run is enough.
+        key = self._key("kind", host, self._hosts.address(host))
+        if kind := read_note(key).get("kind"):
+            return HostKind[kind]
+        found = self._prove(host, is_place=False)
+        write_note(key, {"kind": found.name})
+        return found
+
+    def _prove(self, host: str, *, is_place: bool) -> HostKind:
+        try:
+            if is_place:
+                host_of(self._action).prove(self._session, None)
+            else:
+                with closing(InventoryShell(self._action)) as shell:
+                    shell.log_in(self._session, host)
+        except Conflict:
+            return HostKind.FOREIGN
+        except Invalid:
+            return HostKind.NO_NODE
+        except (AnsibleError, MobilityError) as error:
+            log_ignored(error)
+            return HostKind.SILENT
+        return HostKind.NODE
+
+    def _key(self, *parts: str) -> str:
+        # Runs that one program forks share Ansible's temporary folder.
+        run = parent_process()
+        return json.dumps([*parts, run and run.pid, self._said.api_hosts])
+
+
+def _is_writable(path: str) -> bool:
+    """Return whether this user can write a file, or create it."""
+    absolute = Path(os.path.abspath(os.path.expanduser(path)))
+    existing = next(place for place in (absolute, *absolute.parents) if os.path.exists(place))
+    return os.access(existing, os.W_OK)

@@ -1,0 +1,143 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Two clusters have the same node names, VMIDs and token. Which one gets the write, and from whom?"""
+
+import sys
+from itertools import count, product
+from pathlib import Path
+
+import pytest
+
+from tests.helpers.harness import running_lab
+from tests.integration.api.site import Site
+
+SECRET = "11111111-2222-4333-8444-555555555555"
+TOKEN = "team@pve!ci"
+NAMING = {
+    # What names a cluster: the cluster that is changed without a credential, and with a token.
+    "nothing": (None, None),
+    "group": ("staging", None),
+    "other_group": (None, None),
+    "play": ("staging", None),
+    "play_delegated": ("staging", None),
+    "play_local": ("staging", None),
+    "guest": ("staging", None),
+    "variable": ("staging", "staging"),
+    "shell": ("prod", "prod"),
+    "shell+play": ("staging", None),
+    "shell+play_delegated": ("staging", None),
+    "shell+guest": ("staging", None),
+    "url": ("staging", "staging"),
+    "url+play": ("staging", "staging"),
+}
+CREDENTIALS = {
+    "none": ({}, {}),
+    "token_in_shell": ({"PROXMOX_TOKEN_ID": TOKEN, "PROXMOX_TOKEN_SECRET": SECRET}, {}),
+    "token_in_play": ({}, {"pve_api_token_id": TOKEN, "pve_api_token_secret": SECRET}),
+    "empty_secret": ({"PROXMOX_TOKEN_ID": TOKEN, "PROXMOX_TOKEN_SECRET": ""}, {}),
+}
+FOUND = [
+    ("prod_node", "group", "none"),
+    ("prod_node", "group", "empty_secret"),
+    ("prod_node", "play_local", "none"),
+    ("workstation", "guest", "none"),
+    ("workstation", "shell+play", "none"),
+    ("workstation", "shell+play", "token_in_shell"),
+    ("workstation", "shell+play_delegated", "token_in_shell"),
+    ("workstation", "url+play", "token_in_shell"),
+]
+ROWS = list(product(["workstation", "prod_node"], NAMING, CREDENTIALS))
+VMIDS = count(100)
+
+
+def cluster(name, network):
+    return {
+        "name": name,
+        "node_defaults": {"address": f"127.0.{network}.1<n>"},
+        "nodes": ["pve1", "pve2"],
+        "guests": {100 + row: {"node": "pve1", "disk": "shared:1G", "running": False} for row in range(len(ROWS))},
+        "users": {"team@pve": {"tokens": {"ci": {"privsep": False, "secret": SECRET}}}},
+        "acl": [{"path": "/", "who": "team@pve", "role": "Administrator"}],
+    }
+
+
+@pytest.fixture(scope="module")
+def sites(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("sites")
+    with running_lab(cluster("prod", 1)) as prod, running_lab(cluster("staging", 2)) as staging:
+        (folder / "ca.pem").write_text("".join(Path(lab.info["ca"]).read_text() for lab in (prod, staging)))
+        yield {"prod": Site(prod, folder / "prod"), "staging": Site(staging, folder / "staging")}
+
+
+def set_up(where, naming, prod, staging):
+    """Return the groups of the inventory, the keywords of the play and of the task, and the environment."""
+    hosts_of_prod = {f"{name}.prod": host for name, host in prod.hosts.items()}
+    groups = {"pve_nodes": hosts_of_prod, "others": staging.hosts}
+    play, task, environment = {"hosts": "localhost", "vars": {}}, {}, {}
+    for part in naming.split("+"):
+        if part == "nothing":
+            groups = {}
+        elif part == "group":
+            groups = {"pve_nodes": staging.hosts}
+        elif part == "other_group":
+            groups = {"proxmox": staging.hosts}
+        elif part.startswith("play"):
+            play["hosts"] = "pve1"
+            if part == "play_delegated":
+                task["delegate_to"] = "localhost"
+        elif part == "guest":
+            groups["proxmox_all_qemu"] = {"web": {"proxmox_vmid": 100, "proxmox_node": "pve1"}}
+            play["hosts"], task["delegate_to"] = "web", "localhost"
+        elif part == "variable":
+            play["vars"]["pve_api_host"] = staging.lab.info["nodes"]["pve2"]
+        elif part == "shell":
+            environment["PROXMOX_HOST"] = prod.lab.info["nodes"]["pve1"]
+        elif part == "url":
+            groups = {"others": staging.hosts}
+            environment["PROXMOX_URL"] = f"https://{staging.lab.info['nodes']['pve1']}"
+    node = {name: prod.hosts["pve1"][name] for name in ("ansible_python_interpreter", "pve_api_port")}
+    if where == "prod_node":
+        # With the Python of a lab's node, a local shell is that node's.
+        groups["controller"] = {"localhost": node | {"ansible_connection": "local"}}
+    if naming == "play_local":
+        play["vars"]["ansible_connection"] = "local"
+        if where == "prod_node":
+            play["vars"]["ansible_python_interpreter"] = node["ansible_python_interpreter"]
+        else:
+            play["vars"]["ansible_python_interpreter"] = sys.executable
+    return {name: {"hosts": hosts} for name, hosts in groups.items()}, play, task, environment
+
+
+def expected(where, naming, credential):
+    as_root, with_token = NAMING[naming]
+    if credential == "none":
+        as_root = "prod" if (where, naming) == ("prod_node", "nothing") else as_root
+        return {as_root: "root@pam"} if as_root else {}
+    return {with_token: TOKEN} if with_token and credential != "empty_secret" else {}
+
+
+@pytest.mark.parametrize(
+    ("where", "naming", "credential"),
+    [pytest.param(*row, marks=[pytest.mark.always] if row in FOUND else []) for row in ROWS],
+)
+def test_only_the_named_cluster_is_changed_and_only_by_the_named_user(sites, where, naming, credential):
+    prod, vmid = sites["prod"], next(VMIDS)
+    groups, play, task, environment = set_up(where, naming, prod, sites["staging"])
+    of_shell, of_play = CREDENTIALS[credential]
+    play["vars"] |= of_play
+    play |= {"gather_facts": False, "tasks": [task | {"pve.mobility.migrate": {"guest": vmid, "target": "pve2"}}]}
+    for site in sites.values():
+        site.forget()
+    command = ["ansible-playbook", "-i", prod.write("hosts.json", groups), prod.write("play.yml", [play])]
+    said = prod.type(command, environment | of_shell | {"PROXMOX_CA_PATH": str(prod.folder.with_name("ca.pem"))})
+
+    changed = {}
+    for name, site in sites.items():
+        if site.lab.writes():
+            [migration] = site.lab.api(f"/nodes/pve1/tasks?vmid={vmid}")
+            changed[name] = migration["upid"].split(":")[7]
+    assert changed == expected(where, naming, credential), said.text
+    assert bool(said.code) == (not changed), said.text
+    assert "Internal error" not in said
+    if credential != "none":
+        assert [site.asked for site in sites.values()] == [[], []]

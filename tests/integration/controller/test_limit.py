@@ -1,0 +1,83 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""``--limit`` is obeyed, or refused with the option that does what it should."""
+
+import pytest
+
+from tests.helpers.harness import running_lab
+from tests.integration.api.site import Site, ok
+
+CLUSTER = {
+    "node_defaults": {"release": "9.1", "upgrade": "9.2"},
+    "nodes": ["pve1", "pve2", "pve3"],
+    "guests": {100: {"node": "pve2", "disk": "shared:8G"}},
+}
+CHANGING = {
+    "api_access": "",
+    "apply": "",
+    "drain_storage": "storage=shared",
+    "evacuate_node": "node=pve1",
+    "failover_drill": "guests=100",
+    "import_wave": "vms=esx:a",
+    "migrate": "guest=100 target=pve1",
+    "move_disk": "guest=100 storage=local-lvm",
+    "recover_node": "node=pve1",
+    "remote_migrate": "target_cluster=pve3",
+    "replicate": "guest=100",
+    "rolling_upgrade": "auto=true",
+}
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory):
+    with running_lab(CLUSTER) as lab:
+        yield Site(lab, tmp_path_factory.mktemp("site"))
+
+
+def refusal(site, playbook, *words):
+    site.forget()
+    said = site.run(f"pve.mobility.{playbook}", *words)
+    assert said.code, said.text
+    assert site.lab.requests() == []
+    assert said.text.count("Leave out --limit") == 1, said.text
+    return said
+
+
+@pytest.mark.parametrize("limit", ["pve2", "localhost,pve2"])
+@pytest.mark.parametrize("playbook", CHANGING)
+def test_no_playbook_that_changes_something_ignores_a_limit(site, playbook, limit):
+    refusal(site, playbook, "--limit", limit, "-e", CHANGING[playbook])
+
+
+@pytest.mark.always
+@pytest.mark.parametrize(
+    "words", ["pve2", "localhost,pve2", "pve2 -e pve_hosts=pve_nodes", "localhost,pve2 -e nodes=pve1"]
+)
+def test_the_refusal_of_an_upgrade_names_its_option(site, words):
+    assert "-e nodes=pve2 " in refusal(site, "rolling_upgrade", "--limit", *words.split())
+
+
+@pytest.mark.parametrize(
+    ("playbook", "variables"),
+    [
+        ("audit", ""),
+        ("offsite_copies", "host=pve3 dataset=a pve_hosts=pve1"),
+        ("offsite_restore", "guest=100 node=pve1 storage=a host=pve3 dataset=a"),
+    ],
+)
+def test_a_limit_that_leaves_a_play_no_host_is_no_success(site, playbook, variables):
+    refusal(site, playbook, "--limit", "!pve1", "-e", variables)
+
+
+@pytest.mark.parametrize(
+    ("words", "nodes"),
+    [("localhost,pve_nodes", "3 nodes"), ("localhost,pve2 -e nodes=pve2", "1 node")],
+)
+def test_a_limit_that_the_playbook_keeps_is_accepted(site, words, nodes):
+    assert f"upgrade of {nodes}" in ok(site.run("pve.mobility.rolling_upgrade", "--check", "--limit", *words.split()))
+
+
+def test_a_limit_in_a_playbook_of_the_user_skips_the_imported_play(site):
+    site.forget()
+    ok(site.run(site.write("site.yml", [{"import_playbook": "pve.mobility.rolling_upgrade"}]), "--limit", "pve2"))
+    assert site.lab.requests() == []
