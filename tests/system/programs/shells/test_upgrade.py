@@ -65,13 +65,15 @@ def test_a_node_gets_the_step_that_shuts_its_guests_down_and_reboots(start):
     stays = GUEST | {"usb0": "host=0529:0001", "shutdown": "2s"}
     guests = {100: stays | {"onboot": 1, "startup": "up=1"}, 101: stays | {"ha": True}}
     nodes = {"pve1": {}, "pve2": {"boot": "20s", "usb": ["0529:0001"]}, "pve3": {}}
-    lab = Lab.from_dict({"nodes": nodes, "node_defaults": NODE, "guests": guests, "ha": {"settled": True}})
+    balancing = {"datacenter": {"crs": {"ha": "static", "ha-rebalance-on-start": 1}}, "ha": {"settled": True}}
+    lab = Lab.from_dict({"nodes": nodes, "node_defaults": NODE, "guests": guests, **balancing})
     booted = lab.cluster.nodes["pve2"].boot_time
     cluster = start(lab)
     install(cluster.roots["pve2"], "trixie", "9.1.4", "9.1.4")
     cluster.play("rolling_upgrade", auto=True, nodes="pve2", pinned="auto", restart_only=True)
     assert lab.cluster.nodes["pve2"].boot_time > booted
     assert sorted(lab.cluster.nodes["pve2"].running) == [100, 101]
+    assert lab.get("/cluster/options")["crs"] == balancing["datacenter"]["crs"]
 
 
 def test_the_sources_of_8_are_switched_to_9_or_restored(start, tmp_path):
