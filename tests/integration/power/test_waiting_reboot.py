@@ -118,6 +118,9 @@ def test_ha_is_not_asked_to_start_a_vm_whose_disk_is_being_moved(step):
     lab = start({106: WITH_DONGLE | {"ha": True}})
     done = upgrade(lab, step, lambda: move_disk_of(lab, 106))
     lab.advance(HOUR)
+    if step == "end_round":
+        assert "One of its disks is being moved" in done.error
+        done = upgrade(lab)
     assert not done.error and hardware(lab)[106][:2] == ("pve1", True)
     assert {task["status"] for task in tasks(lab, "qmstart", 106)} == {"OK"}
 
