@@ -304,6 +304,8 @@ def _left_down_findings(session: Session, records: Sequence[WorkRecord], resourc
     paused = paused_by_moves(session, resources, guests)
     store = Records(session, needs_quorum=False)
     noted = [(resources.guest(entry.vmid), debt_in(note, entry)) for note, entry in noted_guests(records)]
+    for note in NoteKind.GUESTS_OFF.among(records):
+        noted += [(guest, debt_in(note, entry)) for guest, entry in not_working(note, resources)]
     off = left_off(store, [*debts_of_failed_migrations(session, resources, guests), *noted])
     unsure = [guest for guest in paused_for_unknown_reasons(resources, guests) if guest not in paused]
     found = [*map(left_paused_finding, paused), *map(maybe_left_paused_finding, unsure), *map(left_off_finding, off)]
@@ -338,6 +340,10 @@ def _work_row(records: Records, record: WorkRecord, guests: Mapping[int, Guest])
         # A restart migration only records that its guest ran.
         between = (RecordedGuest(guest.vmid, guest.node) for guest in left_off_by_migrations(records, record, record))
         off = list(merge_recorded_guests(off, between))
+    # HA starts what a reboot has frozen only when the maintenance mode ends.
+    closed = {flag.subject for flag in record.flags if flag.kind == MAINTENANCE_MODE}
+    frozen = (guest for guest in guests.values() if guest.hastate == "freeze" and guest.status == "stopped")
+    off = list(merge_recorded_guests(off, (RecordedGuest(one.vmid, one.node) for one in frozen if one.node in closed)))
     away = [
         item for item in record.away if item.vmid not in guests or guests[item.vmid].node not in (item.node, item.home)
     ]

@@ -38,7 +38,14 @@ from ..locate import find_node, read_resources
 from ..node.cordon import FRESH_S
 from ..power.debts import stopped_by_owners
 from ..power.noted import find_left_off, start_noted
-from ..power.recorded import guest_row, left_off_by_migrations, start_in_order, start_left_off, start_stopped
+from ..power.recorded import (
+    guest_row,
+    hand_over_starts,
+    left_off_by_migrations,
+    start_in_order,
+    start_left_off,
+    start_stopped,
+)
 from .drain import DrainRun
 from .earlier_moves import await_earlier_moves
 from .prepare import planning_snapshots, resolve_guests
@@ -193,6 +200,7 @@ def abandon(session: Session, request: DrainRequest, report: Report = SILENT, *,
         if not check:
             modes = [Loan(flag.kind, flag.subject) for flag in _maintenance_in_force(record, seen)]
             warnings += hand_over(work.records, [*modes, *returns.kept])
+            warnings += hand_over_starts(work.require_lease())
             work.require_lease().close()
             Journal(work.path, []).renew()
         verb = "will be" if check else "was"

@@ -37,7 +37,9 @@ def undo_changes(lease: Lease, report: Report, *, but: Container[int] = ()) -> R
     owed = []
     for changes, guest in _changed_guests(record, session.retry(lambda: read_resources(session))):
         is_moving = guest.lock == "migrate" or guest.hastate in MOVING
-        if guest.node != record.homes[guest.vmid] or is_moving or guest.vmid in but:
+        # Only these changes say that a restart migration may still owe the guest its start.
+        is_restarting = changes.restarted and guest.vmid in record.ran and not guest.running
+        if guest.node != record.homes[guest.vmid] or is_moving or is_restarting or guest.vmid in but:
             owed.append(changes)
             continue
         lease.check()

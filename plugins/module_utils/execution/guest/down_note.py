@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 
 from ...api.errors import MobilityError
 from ...model.cluster.condition import Condition
@@ -19,14 +19,19 @@ from ..locate import read_resources
 def note_failed_guests(records: Records, ends: Iterable[GuestEnd]) -> list[str]:
     """Note the guests that have failed, and forget those that have run since. Return warnings."""
     failed = [RecordedGuest(end.guest.vmid, end.guest.node) for end in ends if end.may_be_down]
-    if not failed:
+    return note_guests(records, NoteKind.GUESTS_DOWN, failed, "guests have failed after their migration")
+
+
+def note_guests(records: Records, kind: NoteKind, entries: Sequence[RecordedGuest], step: str) -> list[str]:
+    """Add guests that are down to a note, and drop those that have run since. Return warnings."""
+    if not entries:
         return []
     session = records.session
     try:
-        with records.acquire(REMINDER, NoteKind.GUESTS_DOWN.subject(), take_over=True, discard=True) as lease:
+        with records.acquire(REMINDER, kind.subject(), take_over=True, discard=True) as lease:
             earlier = not_working(lease.previous, read_resources(session)) if lease.previous else ()
             kept = [entry for _guest, entry in earlier]
-            lease.save(step="guests have failed after their migration", stopped=merge_recorded_guests(failed, kept))
+            lease.save(step=step, stopped=merge_recorded_guests(entries, kept))
     except MobilityError as error:
         return [f"status will not name the guests that have failed, because that could not be noted: {error.message}"]
     return []

@@ -32,7 +32,7 @@ _STARTED_ON_SOURCE = re.compile(r"start container on source node\n(?:(?!.*ERROR)
 def debt_in(record: WorkRecord, entry: RecordedGuest) -> OwedStart:
     """Return the debt for an entry of ``stopped`` in a record of work or in a note."""
     kind, since = note_kind(record), entry.since
-    if kind is NoteKind.GUESTS_DOWN:
+    if kind in (NoteKind.GUESTS_DOWN, NoteKind.GUESTS_OFF):
         return OwedStart(entry.node, since, range(since, since + 1), is_certain=True)
     if kind is None:
         # A node takes its guests down one group after the other.

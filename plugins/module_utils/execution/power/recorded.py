@@ -12,13 +12,15 @@ from ...api.errors import ApiError, MobilityError, PermissionDenied, TaskFailed
 from ...api.session import Session
 from ...common.ignoring import ignoring
 from ...common.quantity import format_short_list, singular_or_plural
-from ...model.cluster.resources import Guest
+from ...model.cluster.resources import Guest, Resources
 from ...model.guests.startup import Startup, parse_startup, start_groups
+from ...model.records.notes import NoteKind
 from ...model.records.record import RecordedGuest, WorkRecord
 from ...work.engine import wait
 from ...work.record import Lease, Records
 from ...work.report import Report
 from ...work.steps import ClusterSteps, Steps
+from ..guest.down_note import note_guests
 from ..guest.proofs import NO_PROOFS, Proofs
 from ..locate import LIST_LAG_S, read_resources
 from ..rights import read_rights, require_privileges
@@ -126,14 +128,34 @@ def _read_startup(session: Session, guest: Guest) -> Startup:
 
 def left_off_by_migrations(records: Records, record: WorkRecord, found: WorkRecord | None) -> list[Guest]:
     """Return the guests of a record for which :func:`is_owed_after_migration` holds."""
-    vmids = {debt.vmid for debt in record.away}.intersection(record.ran)
-    if not vmids:
+    if record.homes.keys().isdisjoint(record.ran):
         return []
-    restarting_vms = {changes.vmid for changes in record.changes if changes.restarted}
     seen = read_resources(records.session)
-    moved = (guest for guest in seen.guests if guest.vmid in vmids and not guest.lock)
-    restarting = (guest for guest in moved if guest.type == "lxc" or guest.vmid in restarting_vms)
+    restarting = (guest for guest in _restarting_guests(record, seen) if not guest.lock)
     return [guest for guest in restarting if is_owed_after_migration(records, record, found, guest, seen)]
+
+
+def _restarting_guests(record: WorkRecord, seen: Resources) -> list[Guest]:
+    """Return the guests that ran when the record's moves began, and that migrate with a restart."""
+    vmids = record.homes.keys() & record.ran
+    restarting_vms = {changes.vmid for changes in record.changes if changes.restarted}
+    moved = (guest for guest in seen.guests if guest.vmid in vmids)
+    return [guest for guest in moved if guest.type == "lxc" or guest.vmid in restarting_vms]
+
+
+def hand_over_starts(lease: Lease) -> list[str]:
+    """Note the starts that abandoned work still owes, so that ``status`` names these guests. Return warnings."""
+    records, record = lease.records, lease.record
+    if not (record.stopped or record.ran):
+        return []
+    seen = records.session.retry(lambda: read_resources(records.session))
+    online = {node.name for node in seen.nodes if node.online}
+    owed = {debt.vmid for debt in record.stopped} - stopped_by_owners(records, record, seen.guests)
+    owed |= {guest.vmid for guest in left_off_by_migrations(records, record, lease.previous)}
+    # Nobody knows how far the migration has come on a node that is away.
+    owed |= {guest.vmid for guest in _restarting_guests(record, seen) if guest.node not in online}
+    entries = [RecordedGuest(guest.vmid, guest.node) for guest in seen.guests if guest.vmid in owed]
+    return note_guests(records, NoteKind.GUESTS_OFF, entries, "abandoned work could not start guests again")
 
 
 def start_left_off(session: Session, lease: Lease, report: Report) -> None:

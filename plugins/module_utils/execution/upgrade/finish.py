@@ -19,7 +19,7 @@ from ...work.record import Lease
 from ..guest.changes import describe_changes, read_isos, undo_changes
 from ..loans.give_back import still_owed
 from ..loans.note import hand_over
-from ..power.recorded import start_left_off
+from ..power.recorded import hand_over_starts, start_left_off
 from . import batches, canary, drain_hooks, guests, homes, loans, lock_pool, moves, service, staying, versions
 from .baseline import require_healthy_as_before
 from .effect import describe_old_code
@@ -216,6 +216,7 @@ def abandon(task: UpgradeTask) -> dict[str, Any]:
     left += drain_hooks.describe_pending_hooks(task, run.progress)
     left += describe_old_code(run)
     left += hand_over(task.records, returns.kept)
+    left += hand_over_starts(run.lease)
     if run.progress.marked:
         lock_pool.unlock(task)
     result = _report_given_up(task, left)

@@ -29,6 +29,8 @@ class NoteKind(enum.Enum):
     """Which node makes the offsite copies of a guest."""
     GUESTS_DOWN = "guests-down"
     """Guests that had failed at the end of a run."""
+    GUESTS_OFF = "guests-off"
+    """Guests that abandoned work has shut down, and could not start again."""
     GUESTS_UNSURE = "guests-unsure"
     """Guests that work neither starts nor moves, because they may be others than it has recorded."""
     HOOKS = "hooks-"
