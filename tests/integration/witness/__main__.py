@@ -67,9 +67,7 @@ def run_table(options):
             counts["rows"] += len(chosen)
             continue
         results = Trial(scene, chosen.__contains__, options.show).play()
-        wrong = {name: reasons for name, reasons in results.items() if reasons}
-        for name, reasons in wrong.items():
-            print(f"WRONG {name}: {'; '.join(reasons)}")
+        wrong = [name for name, reasons in results.items() if reasons]
         print(f"{scene.name}: {len(results)} rows, {len(wrong)} wrong, {sum(os.times()[:4]) - began:.0f} s", flush=True)
         counts.update(rows=len(results), wrong=len(wrong))
     if not counts["rows"]:

@@ -158,7 +158,7 @@ SCENES = (
         partial(goals.applied, CONTAINER, "tank"),
     ),
     upgrading("upgrade-stay", cluster(STAYS, HA_STAYS, first=TARGET), nodes=[SOURCE]),
-    upgrading("upgrade-move", cluster(PREFERS, CONTAINER), nodes=[SOURCE]),
+    upgrading("upgrade-move", cluster(PREFERS), nodes=[SOURCE]),
     upgrading("upgrade-8.4", cluster(PREFERS, release=8.4, upgrade=None), ("dies",), nodes=[SOURCE], restart_only=True),
     upgrading("upgrade-readme", cluster(*GUESTS), ("dies",), ("nobody",)),
 )

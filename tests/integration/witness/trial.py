@@ -66,6 +66,8 @@ class Trial:
         reasons = list(dict.fromkeys(map(str, self.harms)))
         for end in self.ends:
             print(json.dumps([f"{self.row}/{end}", reasons]), file=results, flush=True)
+            if reasons:
+                print(f"WRONG {self.row}/{end}: {'; '.join(reasons)}")
 
     def say(self, text):
         if self.show:
