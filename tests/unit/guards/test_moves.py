@@ -50,9 +50,12 @@ def test_a_node_that_is_emptied_or_in_maintenance_is_no_target(node, monkeypatch
 
 
 @pytest.mark.parametrize(
-    ("change", "refused"), [({}, True), ({"type": "vzdump"}, False), ({"node": "pve3"}, False), ({"endtime": 9}, False)]
+    ("change", "refused"),
+    [({}, True), ({"type": "vzdump"}, False), ({"node": "pve3"}, False)]
+    + [({"endtime": end}, end > 85) for end in (9, 85, 86, 99)],
 )
-def test_a_node_that_is_stopping_its_guests_is_no_target(change, refused):
+def test_a_node_that_is_stopping_its_guests_is_no_target(change, refused, monkeypatch):
+    monkeypatch.setattr(cordon, "cluster_time", lambda _session, _node: 100)
     session = Mock(**{"get.return_value": [{"upid": "A", "type": "stopall", "node": "pve2"} | change]})
     assert refuses(Blocked, cordon.require_not_stopping, session, "pve2") == refused
 

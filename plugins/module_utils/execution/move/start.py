@@ -49,9 +49,8 @@ def start_move(
         require_uncordoned(session, moving.target)
     if request.preflight == "enforce" and STOPPING.id not in request.accept:
         require_not_stopping(session, moving.target)
-        # The node spares the guests of HA. Any other would be taken for one that is meant to be off, and miss the boot.
-        if not moving.ha:
-            require_not_stopping(session, moving.source, "wait until the node is back")
+        # The guest would arrive off and miss its node's boot, or HA would hold the shutdown up for ever.
+        require_not_stopping(session, moving.source, "wait until the node is back")
     take_out(session, moving.guest, moving.discs)
     moving.asked_at = session.clock.monotonic()
     if moving.mode == Mode.RESTART.value:

@@ -8,11 +8,9 @@ from dataclasses import replace
 from functools import partial
 
 from ...api.errors import Blocked
-from ...api.read import get_or_none
+from ...api.read import cluster_time, get_or_none
 from ...api.session import Session
-from ...api.task_list import (
-    cluster_tasks,
-)
+from ...api.task_list import ListedTask, cluster_tasks
 from ...checks.nodes import STOP_ALL, STOPPING, cordoned_finding, shutting_down_finding
 from ...model.records.record import cordoned_nodes
 from ...work.record import Records
@@ -21,6 +19,8 @@ from ..locate import find_node, read_resources
 FRESH_S = 1.0
 """Seconds within which moves that start share one request for the records."""
 TASKS_FRESH_S = 5.0
+GOING_DOWN_S = 15
+"""Seconds after ``stopall`` in which HA may not know yet that the node goes down. No node reboots that fast."""
 
 
 def require_uncordoned(session: Session, node: str) -> None:
@@ -48,6 +48,12 @@ def require_not_stopping(session: Session, node: str, remedy: str = STOPPING.rem
     :raises Blocked: the node is being shut down. Nothing is raised if that cannot be read.
     """
     listed = cluster_tasks(partial(get_or_none, session, fresh=TASKS_FRESH_S))
-    if listed.on_node(node).of_type(STOP_ALL).running():
+    last = listed.on_node(node).of_type(STOP_ALL).newest_first().first()
+    if last is not None and (last.running or _has_just_ended(session, last)):
         finding = replace(shutting_down_finding(node), remedy=remedy)
         raise Blocked(f"{finding.message} ({finding.id}); {finding.remedy}.", findings=[finding.as_dict()])
+
+
+def _has_just_ended(session: Session, task: ListedTask) -> bool:
+    now = cluster_time(session, None)
+    return now is not None and now - task.end < GOING_DOWN_S

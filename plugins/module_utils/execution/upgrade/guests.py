@@ -78,6 +78,8 @@ def wait_for_unseen_boots(run: UpgradeRun, names: Collection[str]) -> None:
     """Give the guests that the round has restarted their boot time, unless a proof or their agent shows its end.
 
     The next step may take guests of another node down.
+
+    :raises TaskFailed: a guest has gone off meanwhile.
     """
     session, progress = run.session, run.progress
     # Containers also restart when HA brings them back.
@@ -98,4 +100,7 @@ def wait_for_unseen_boots(run: UpgradeRun, names: Collection[str]) -> None:
         config = state.config(guest.vmid)
         if left_s > 0 and not (config is not None and config.agent and agent_answers(session, guest)):
             until = max(until, session.clock.monotonic() + left_s)
-    wait(lambda: session.clock.monotonic() >= until, session.clock, None, POLL, "guests to boot")
+    if until:
+        wait(lambda: session.clock.monotonic() >= until, session.clock, None, POLL, "guests to boot")
+        if unexpectedly_down(run):
+            require_running(run)

@@ -27,6 +27,7 @@ from ..power.noted import find_left_off, record_left_off, start_noted
 from ..power.reading import POLL, failure_of_task, read_power
 from ..power.recorded import guest_row
 from ..power.shutdown import MORE_TIME
+from ..power.start import request_start
 from ..power.together import Shutdown, record_starts
 from ..selector import Selector
 from ..snapshot.collect import SnapshotParts, collect_snapshot
@@ -205,6 +206,23 @@ def start_early(run: UpgradeRun) -> None:
             # After a failure, the return to service tries again, and fails with the cause.
             with ignoring(ApiError):
                 service.start_guests(run, [name])
+        elif node.failure and node.step is NodeStep.RESTART and not node.maintenance:
+            _finish_step_of_lost_node(run, name)
+
+
+def _finish_step_of_lost_node(run: UpgradeRun, name: str) -> None:
+    """Request the start of the HA-managed guests of a node that was lost before its own step could do that.
+
+    HA has kept these guests all the time. So it only starts them when the node is back or fenced, as after any failure.
+    """
+    with ignoring(ApiError):
+        seen = run.task.resources()
+        owed = {debt.vmid for debt in run.lease.record.stopped} & run.progress.nodes[name].staying
+        is_lost = all(node.name != name or not node.online for node in seen.nodes)
+        for guest in seen.guests if is_lost else ():
+            if guest.vmid in owed and guest.managed and guest.hastate != "error":
+                run.require_lease()
+                request_start(run.session, guest)
 
 
 def awaits_reboot(run: UpgradeRun, name: str) -> bool:
