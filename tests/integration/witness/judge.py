@@ -11,6 +11,7 @@ from pve_lab.ha.config import groups
 from pve_lab.ha.rules import all_rules
 from pve_lab.pve import twice
 from tests.integration.witness.goals import AWAY, MISPLACED, OFF, config, disks, works
+from tests.integration.witness.world import World
 
 _GUEST_OPTIONS = ("onboot", "startup", "cpu", "usb0", "protection")
 _HA_DEFAULTS = {"state": "started", "failback": "1", "auto-rebalance": "1"}
@@ -133,7 +134,7 @@ class Judge:
     :ivar owner_moved: those that a person has asked to migrate.
     """
 
-    world: object
+    world: World
     before: dict
     recovered: set = field(default_factory=set)
     owner_stopped: set = field(default_factory=set)
@@ -168,6 +169,10 @@ class Judge:
         found = [harm for harm in found if not is_named(harm, status) or (unattended and harm.kind == "off")]
         if any(harm.kind in OF_PROXMOX for harm in found):
             plain = set(harm_to_guests(self.world.without_the_collection()))
+            if any(harm.kind == "lost" and harm not in plain for harm in found):
+                # HA gives up what a replica lacks. Only by luck does an early failback leave the old disk behind.
+                other = self.world.without_the_collection(but=World.restore_failback)
+                plain |= {harm for harm in harm_to_guests(other) if harm.kind == "lost"}
             plain -= {Harm("lost", vmid) for vmid in self.recovered}
             found = [harm for harm in found if harm not in plain]
         return found

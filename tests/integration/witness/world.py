@@ -59,12 +59,13 @@ class World:
         """From the fault on, the other world has nothing of ours, not even a failback that is off."""
         self.history.append((self.lab.now, World.restore_failback, ()))
 
-    def without_the_collection(self):
-        """Return a new world in which the same has happened until now."""
+    def without_the_collection(self, but=None):
+        """Return a new world in which the same has happened until now. :param but: a deed to leave out."""
         other = World(self.layout)
         for time, deed, arguments in self.history:
             other.lab.advance(max(0.0, time - other.lab.now))
-            deed(other, *arguments)
+            if deed is not but:
+                deed(other, *arguments)
         other.lab.advance(max(0.0, self.lab.now - other.lab.now))
         return other
 
