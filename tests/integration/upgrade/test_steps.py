@@ -353,6 +353,7 @@ def test_giving_up_lists_what_is_not_safe(start):
     assert operator_state(lab) == before | {"maintenance": ["pve1"], "running": [100, 110, 200]}
     status = succeeds(lab, "status_info")
     assert not status["work"] and "node-maintenance disable pve1" in " ".join(status["lines"])
+    assert [row["guest"] for row in status["left_behind"] if row["id"] == "guest-left-off"] == [120]
     for command in re.findall(r"run there: (.*)", text):
         assert LabHost(lab.cluster, "pve1").run_line(command).rc == 0
     lab.advance(120)
