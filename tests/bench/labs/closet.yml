@@ -22,12 +22,7 @@ node_defaults:
     vmbr0.7: {address: 10.0.7.1<n>/24, speed: 1Gbit}
 nodes:
   pve1:
-    cpu:
-      preset: epyc-7302
-      without: [clwb, rdpid, wbnoinvd]
-      sockets: 1
-      cores: 4
-      cpus: 4
+    cpu: {preset: epyc-7302, without: [clwb, rdpid, wbnoinvd], sockets: 1, cores: 4, cpus: 4}
   pve2:
     cpu: {preset: epyc-7302, sockets: 1, cores: 6, cpus: 6}
   pve3:
@@ -45,22 +40,9 @@ ceph:
     vms: {size: 3, min_size: 2}
   recovery: 40s
 storages:
-  local:
-    type: dir
-    path: /var/lib/vz
-    content: [iso, vztmpl, backup, snippets]
-    size: 200G
-  ceph:
-    type: rbd
-    pool: vms
-    content: [images, rootdir]
-    size: 900G
-  nas:
-    type: nfs
-    server: 10.0.0.5
-    export: /backup
-    content: [backup]
-    size: 4T
+  local: {type: dir, path: /var/lib/vz, content: [iso, vztmpl, backup, snippets], size: 200G}
+  ceph: {type: rbd, pool: vms, content: [images, rootdir], size: 900G}
+  nas: {type: nfs, server: 10.0.0.5, export: /backup, content: [backup], size: 4T}
 guests:
   100:
     node: pve3
@@ -76,8 +58,16 @@ guests:
     ha: true
     boot_time: 60s
     addresses: [10.0.60.50/24]
-  101: {node: pve1, type: ct, name: jump, memory: 1G, disk: 'ceph:8G', net: servers, onboot: 1, ha: true,
-    boot_time: 10s}
+  101:
+    node: pve1
+    type: ct
+    name: jump
+    memory: 1G
+    disk: ceph:8G
+    net: servers
+    onboot: 1
+    ha: true
+    boot_time: 10s
   122:
     node: pve2
     name: fw1
@@ -119,10 +109,7 @@ guests:
   900: {node: pve3, name: tpl, memory: 2G, scsi0: 'ceph:4G', cloudinit: ceph, template: true}
 ha:
   rules:
-    routers:
-      type: resource-affinity
-      resources: ['vm:122', 'vm:123']
-      affinity: negative
+    routers: {type: resource-affinity, resources: ['vm:122', 'vm:123'], affinity: negative}
 backup_jobs:
   nightly: {schedule: '02:00', storage: nas, all: true}
 routine: {backup: 2m, daily_update: 40s, pvestatd: 10s}

@@ -29,18 +29,10 @@ nodes:
       vmbr25: {ports: nic1, address: 10.0.0.11/24, gateway: 10.0.0.1, speed: 2.5Gbit}
   pve2:
     memory: 32G
-    cpu:
-      preset: core-i5-8500
-      without: [adx, rdseed, smap, clflushopt]
-      cores: 4
-      cpus: 4
+    cpu: {preset: core-i5-8500, without: [adx, rdseed, smap, clflushopt], cores: 4, cpus: 4}
   pve3:
     memory: 8G
-    cpu:
-      preset: core-i5-8500
-      without: [adx, rdseed, smap, clflushopt, aes]
-      cores: 2
-      cpus: 4
+    cpu: {preset: core-i5-8500, without: [adx, rdseed, smap, clflushopt, aes], cores: 2, cpus: 4}
     network:
       nic0: {speed: 1Gbit}
       nic1: {speed: 1Gbit}
@@ -56,11 +48,7 @@ nodes:
     cpu: {preset: epyc-7543, sockets: 1, cores: 6, cpus: 12}
     pci: ['0000:b3:00.0']
 storages:
-  local:
-    type: dir
-    path: /var/lib/vz
-    content: [iso, vztmpl, backup, snippets]
-    size: 90G
+  local: {type: dir, path: /var/lib/vz, content: [iso, vztmpl, backup, snippets], size: 90G}
   local-zfs:
     type: zfspool
     pool: rpool/data
@@ -131,14 +119,52 @@ guests:
     onboot: 1
     boot_time: 60s
     addresses: [10.0.0.53/24]
-  107: {node: pve1, name: k3s1, memory: 4G, cores: 2, cpu: host, scsi0: 'local-zfs:200G', cloudinit: local-zfs,
-    cicustom: 'user=local:snippets/k3s.yaml', ipconfig0: ip=dhcp, net: vmbr25, agent: 1, onboot: 1, boot_time: 40s}
-  111: {node: pve1, type: ct, name: tunnel, memory: 512, disk: 'local-zfs:2G', net: vmbr0, onboot: 1,
-    boot_time: 10s}
-  103: {node: pve2, type: ct, name: backup, memory: 4G, disk: 'fast:700G', net: 'name=eth0,bridge=vmbr0,ip=10.0.0.103/24,gw=10.0.0.1',
-    onboot: 1, boot_time: 10s}
-  109: {node: pve3, name: k3s2, memory: 4G, cores: 2, cpu: host, scsi0: 'local-zfs:200G', cloudinit: local-zfs,
-    cicustom: 'user=local:snippets/k3s.yaml', ipconfig0: ip=dhcp, net: vmbr0, agent: 1, onboot: 1, boot_time: 40s}
+  107:
+    node: pve1
+    name: k3s1
+    memory: 4G
+    cores: 2
+    cpu: host
+    scsi0: local-zfs:200G
+    cloudinit: local-zfs
+    cicustom: user=local:snippets/k3s.yaml
+    ipconfig0: ip=dhcp
+    net: vmbr25
+    agent: 1
+    onboot: 1
+    boot_time: 40s
+  111:
+    node: pve1
+    type: ct
+    name: tunnel
+    memory: 512
+    disk: local-zfs:2G
+    net: vmbr0
+    onboot: 1
+    boot_time: 10s
+  103:
+    node: pve2
+    type: ct
+    name: backup
+    memory: 4G
+    disk: fast:700G
+    net: name=eth0,bridge=vmbr0,ip=10.0.0.103/24,gw=10.0.0.1
+    onboot: 1
+    boot_time: 10s
+  109:
+    node: pve3
+    name: k3s2
+    memory: 4G
+    cores: 2
+    cpu: host
+    scsi0: local-zfs:200G
+    cloudinit: local-zfs
+    cicustom: user=local:snippets/k3s.yaml
+    ipconfig0: ip=dhcp
+    net: vmbr0
+    agent: 1
+    onboot: 1
+    boot_time: 40s
   116:
     node: pve3
     name: home
@@ -152,17 +178,44 @@ guests:
     agent: 1
     onboot: 1
     boot_time: 40s
-  112: {node: pve4, type: ct, name: docker2, memory: 2G, disk: 'local-zfs:24G', features: 'keyctl=1,nesting=1',
-    onboot: 1, boot_time: 10s}
-  113: {node: pve4, type: ct, name: recorder, memory: 4G, disk: 'local-zfs:20G', mp0: 'video:500G,mp=/media',
-    dev0: /dev/dri/renderD128, onboot: 1, boot_time: 20s}
-  105: {node: pve5, name: k3s3, memory: 48G, cores: 10, cpu: host, scsi0: 'fast:1500G', cloudinit: fast,
-    cicustom: 'user=local:snippets/k3s.yaml', ipconfig0: ip=dhcp, net: vmbr0, agent: 1, onboot: 1, boot_time: 40s,
-    machine: q35, bios: ovmf, efidisk: fast, scsi1: 'big:18000G', hostpci0: '0000:b3:00.0,pcie=1'}
+  112:
+    node: pve4
+    type: ct
+    name: docker2
+    memory: 2G
+    disk: local-zfs:24G
+    features: keyctl=1,nesting=1
+    onboot: 1
+    boot_time: 10s
+  113:
+    node: pve4
+    type: ct
+    name: recorder
+    memory: 4G
+    disk: local-zfs:20G
+    mp0: video:500G,mp=/media
+    dev0: /dev/dri/renderD128
+    onboot: 1
+    boot_time: 20s
+  105:
+    node: pve5
+    name: k3s3
+    memory: 48G
+    cores: 10
+    cpu: host
+    scsi0: fast:1500G
+    cloudinit: fast
+    cicustom: user=local:snippets/k3s.yaml
+    ipconfig0: ip=dhcp
+    net: vmbr0
+    agent: 1
+    onboot: 1
+    boot_time: 40s
+    machine: q35
+    bios: ovmf
+    efidisk: fast
+    scsi1: big:18000G
+    hostpci0: 0000:b3:00.0,pcie=1
 backup_jobs:
-  nightly:
-    schedule: '22:30'
-    storage: pbs
-    all: true
-    exclude: [103, 105]
+  nightly: {schedule: '22:30', storage: pbs, all: true, exclude: [103, 105]}
 routine: {backup: 2m, daily_update: 40s, pvestatd: 10s}

@@ -20,10 +20,7 @@ node_defaults:
     vmbr0: {ports: nic0, address: 10.0.0.1<n>/24, gateway: 10.0.0.1, speed: 2.5Gbit}
     en05: {speed: 26Gbit, mtu: 65520}
     en06: {speed: 26Gbit, mtu: 65520}
-    lo:
-      address: [10.9.0.1<n>/32, 'fd00:9::1<n>/128']
-      listed: false
-      speed: 26Gbit
+    lo: {address: [10.9.0.1<n>/32, 'fd00:9::1<n>/128'], listed: false, speed: 26Gbit}
 nodes: [pve1, pve2, pve3]
 datacenter:
   migration: {type: insecure, network: 'fd00:9::10/124'}
@@ -35,30 +32,11 @@ ceph:
     vms: {size: 3, min_size: 2}
   recovery: 40s
 storages:
-  local:
-    type: dir
-    path: /var/lib/vz
-    content: [iso, vztmpl, backup]
-    size: 90G
-  local-lvm:
-    type: lvmthin
-    vgname: pve
-    thinpool: data
-    content: [images, rootdir]
-    size: 790G
-  ceph:
-    type: rbd
-    pool: vms
-    content: [images, rootdir]
-    size: 1.8T
-  isos:
-    type: cephfs
-    content: [iso, vztmpl, snippets]
-    size: 1.8T
-  swarmfs:
-    type: cephfs
-    content: [backup]
-    size: 1.8T
+  local: {type: dir, path: /var/lib/vz, content: [iso, vztmpl, backup], size: 90G}
+  local-lvm: {type: lvmthin, vgname: pve, thinpool: data, content: [images, rootdir], size: 790G}
+  ceph: {type: rbd, pool: vms, content: [images, rootdir], size: 1.8T}
+  isos: {type: cephfs, content: [iso, vztmpl, snippets], size: 1.8T}
+  swarmfs: {type: cephfs, content: [backup], size: 1.8T}
   pbs: {type: pbs, server: 10.0.0.9, datastore: main, size: 10T}
 mappings:
   dir:
@@ -102,18 +80,77 @@ guests:
     boot_time: 70s
     shutdown: 30s
     addresses: [10.0.0.35/24]
-  106: {node: pve3, name: home, memory: 4G, cores: 4, machine: q35, bios: ovmf, efidisk: ceph, tpm: ceph,
-    scsi0: 'ceph:32G', agent: 1, onboot: 1, ha: true, boot_time: 40s}
-  111: {node: pve1, name: swarm1, memory: 8G, cores: 8, cpu: host, machine: q35, bios: ovmf, efidisk: local-lvm,
-    tpm: local-lvm, scsi0: 'local-lvm:64G,discard=on', virtiofs0: dirid=swarm, hookscript: 'isos:snippets/guard.sh',
-    agent: 1, onboot: 1, boot_time: 40s}
-  112: {node: pve2, name: swarm2, memory: 8G, cores: 8, cpu: host, machine: q35, bios: ovmf, efidisk: local-lvm,
-    tpm: local-lvm, scsi0: 'local-lvm:64G,discard=on', virtiofs0: dirid=swarm, hookscript: 'isos:snippets/guard.sh',
-    agent: 1, onboot: 1, boot_time: 40s}
-  113: {node: pve3, name: swarm3, memory: 8G, cores: 8, cpu: host, machine: q35, bios: ovmf, efidisk: local-lvm,
-    tpm: local-lvm, scsi0: 'local-lvm:64G,discard=on', virtiofs0: dirid=swarm, hookscript: 'isos:snippets/guard.sh',
-    agent: 1, onboot: 1, boot_time: 40s}
-  120: {node: pve1, type: ct, name: relay, memory: 512, disk: 'ceph:8G', onboot: 1, ha: true, boot_time: 10s}
+  106:
+    node: pve3
+    name: home
+    memory: 4G
+    cores: 4
+    machine: q35
+    bios: ovmf
+    efidisk: ceph
+    tpm: ceph
+    scsi0: ceph:32G
+    agent: 1
+    onboot: 1
+    ha: true
+    boot_time: 40s
+  111:
+    node: pve1
+    name: swarm1
+    memory: 8G
+    cores: 8
+    cpu: host
+    machine: q35
+    bios: ovmf
+    efidisk: local-lvm
+    tpm: local-lvm
+    scsi0: local-lvm:64G,discard=on
+    virtiofs0: dirid=swarm
+    hookscript: isos:snippets/guard.sh
+    agent: 1
+    onboot: 1
+    boot_time: 40s
+  112:
+    node: pve2
+    name: swarm2
+    memory: 8G
+    cores: 8
+    cpu: host
+    machine: q35
+    bios: ovmf
+    efidisk: local-lvm
+    tpm: local-lvm
+    scsi0: local-lvm:64G,discard=on
+    virtiofs0: dirid=swarm
+    hookscript: isos:snippets/guard.sh
+    agent: 1
+    onboot: 1
+    boot_time: 40s
+  113:
+    node: pve3
+    name: swarm3
+    memory: 8G
+    cores: 8
+    cpu: host
+    machine: q35
+    bios: ovmf
+    efidisk: local-lvm
+    tpm: local-lvm
+    scsi0: local-lvm:64G,discard=on
+    virtiofs0: dirid=swarm
+    hookscript: isos:snippets/guard.sh
+    agent: 1
+    onboot: 1
+    boot_time: 40s
+  120:
+    node: pve1
+    type: ct
+    name: relay
+    memory: 512
+    disk: ceph:8G
+    onboot: 1
+    ha: true
+    boot_time: 10s
 ha:
   rules:
     anywhere:
@@ -121,9 +158,5 @@ ha:
       resources: ['vm:103', 'vm:104', 'vm:106', 'ct:120']
       nodes: [pve1, pve2, pve3]
 backup_jobs:
-  often:
-    schedule: '*/2:00'
-    storage: pbs
-    vmid: [103, 104, 106, 111, 112, 113]
-    mode: snapshot
+  often: {schedule: '*/2:00', storage: pbs, vmid: [103, 104, 106, 111, 112, 113], mode: snapshot}
 routine: {backup: 75s, daily_update: 40s, pvestatd: 10s}
