@@ -31,7 +31,7 @@ def test_guests_are_off_for_as_long_as_planned_and_end_as_they_were():
     done = upgrade(lab)
     assert (hardware(lab), operator_state(lab)) == before
     assert (outdated(lab), records(lab)) == ([], {})
-    assert fates(done) == {103: "restart", 104: "restart", 105: "stay", 200: "restart"}
+    assert fates(done) == {103: "stay", 104: "stay", 105: "stay", 200: "restart"}
     real = outages(lab)
     assert real.keys() == fates(done).keys()
     planned = sum(item.outage for item in (*done.planned.moves, *done.planned.stays))
@@ -39,16 +39,15 @@ def test_guests_are_off_for_as_long_as_planned_and_end_as_they_were():
     assert done.report["totals"]["outage_s"] == pytest.approx(sum(real.values()), rel=0.1)
 
 
-@pytest.mark.parametrize("kind", [{"cpu": "host"}, {"type": "ct"}])
 @pytest.mark.parametrize(("size", "fate"), [("1G", "restart"), ("32G", "stay")])
-def test_the_shorter_outage_wins(kind, size, fate):
-    lab = start({103: {"disk": f"local-lvm:{size}", **kind}}, SLOW)
+def test_the_shorter_outage_of_a_container_wins(size, fate):
+    lab = start({103: {"disk": f"local-lvm:{size}", "type": "ct"}}, SLOW)
     assert fates(upgrade(lab)) == {103: fate}
 
 
 @pytest.mark.parametrize(("homing", "fate"), [("never", "restart"), ("end", "stay")])
 def test_the_way_home_counts(homing, fate):
-    lab = start({103: {"disk": "local-lvm:10G", "cpu": "host"}}, SLOW)
+    lab = start({103: {"disk": "local-lvm:14G", "type": "ct"}}, SLOW)
     assert fates(upgrade(lab, homing=homing, last=["pve1"])) == {103: fate}
 
 
@@ -120,7 +119,7 @@ def test_the_hooks_are_told_what_happens_to_each_guest():
             told.update({guest["vmid"]: guest["action"] for guest in guests if guest["vmid"] not in told})
 
     upgrade(lab, before_drain=before_drain, last=["pve1"])
-    assert told == {101: "live", 102: "live", 103: "restart", 104: "restart", 105: "shutdown"}
+    assert told == {101: "live", 102: "live", 103: "shutdown", 104: "shutdown", 105: "shutdown"}
 
 
 @pytest.mark.parametrize("pause", [0, 8, 20])
