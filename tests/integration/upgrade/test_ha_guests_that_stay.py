@@ -24,7 +24,7 @@ from tests.helpers.upgrade_job import (
 )
 from tests.helpers.wire import connected, scratch
 from tests.integration.advice import paste, typed_what_the_census_says, works  # noqa: F401
-from tests.integration.drain.ways_case import OTHER_VENDOR, STORAGES, WITH_DONGLE, hardware, start, tasks
+from tests.integration.drain.ways_case import OTHER_VENDOR, POOL, STORAGES, WITH_DONGLE, hardware, start, tasks
 
 MAIL = {"disk": "nas:1G", "memory": "24G", "ha": True, "cpu": "kvm64"}
 PREFERRED = {"master": "pve2", "rules": {"home": {"type": "node-affinity", "resources": ["vm:101"], "nodes": ["pve1"]}}}
@@ -235,6 +235,32 @@ def test_recover_node_starts_it_elsewhere_if_its_node_does_not_return(by_hook):
         recover(lab)
     lab.advance(120)
     assert works(lab, 100) and ha_state(lab) == "started"
+
+
+def test_a_recovery_borrows_its_failback_and_brings_it_home_after_the_upgrade():
+    rules = {"home": {"type": "node-affinity", "resources": ["vm:100"], "nodes": ["pve1"]}}
+    guests = {100: {"disk": "tank:1G", "cpu": "kvm64", "ha": True}}
+    lab = start(guests, storages=STORAGES | {"tank": POOL}, ha={"master": "pve2", "rules": rules})
+    lab.post("/cluster/replication", {"id": "100-0", "type": "local", "target": "pve2"})
+    lab.advance(300)
+    before = settings(lab)
+    with pytest.raises(Killed), killed_when_the_node_takes_over():
+        upgrade(lab, stay=["100"])
+    lab.cluster.nodes["pve1"].boot_seconds = 3000
+    lab.advance(2000)
+    lab.first_node = "pve2"
+    with scratch():
+        lines = recover(lab)["lines"]
+    assert [line for line in lines if "failback" in line] == ["The failback of vm:100 is off until the recovery ends."]
+    assert not succeeds(lab, "status_info")["left_behind"]
+    lab.advance(2000)
+    with scratch():
+        lines = recover(lab, state="returned", powered_off=[])["lines"]
+    assert any("stays on pve2: pve1 takes no guests during its upgrade; finish that first" in line for line in lines)
+    assert not upgrade(lab, stay=["100"], take_over=True).error
+    with scratch():
+        recover(lab, state="returned", powered_off=[])
+    assert settings(lab)[:3] == before[:3]
 
 
 def test_a_node_in_the_maintenance_mode_of_its_operator_stays_in_it():

@@ -172,6 +172,8 @@ def _protect_kept_data(run: Recovery, loans: Sequence[Loan]) -> None:
     if sids := [guest.sid for guest in guests if now.kept_data_at_risk(guest, failback=True)]:
         turned_off = turn_failback_off(run.lender, sids)
         run.record = replace(run.record, flags=run.require_lease().record.flags)
+        resources = (replace(one, failback=False) if one.sid in turned_off else one for one in run.state.ha_resources)
+        run.state = replace(run.state, ha_resources=tuple(resources))
         if turned_off:
             run.result.notes.append(f"The failback of {format_short_list(turned_off)} is off until the recovery ends.")
 

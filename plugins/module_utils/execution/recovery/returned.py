@@ -90,7 +90,11 @@ def reintegrate_node(run: Recovery) -> None:
             run.result.of(guest).notes.append(
                 f"its home is {visitors[guest.vmid]}; it was only on {node} for other work"
             )
-    obstacles = deferred_returns(run.state, {guest.vmid: node for guest in homeward}, run.other_records())
+    others = run.other_records()
+    obstacles = deferred_returns(run.state, {guest.vmid: node for guest in homeward}, others)
+    if work := cordoned_nodes(others).get(node):
+        why = f"{node} takes no guests during its {work}; finish that first (see pve.mobility.status)"
+        obstacles |= {guest.vmid: why for guest in homeward}
     obstacles |= dict.fromkeys(waiting, f"replication to {node} has to work first")
     for guest in homeward:
         if guest.vmid in obstacles:
@@ -148,7 +152,7 @@ def _move_home(run: Recovery, guests: Sequence[Guest]) -> None:
     request = replace(run.request.move, targets=(run.node,), timeout=run.request.timeout)
     request = replace(request, proofs=replace(request.proofs, inside=partial(run_inside, run)))
     # The cordon of this recovery only protects guests whose old disks are still in the way, and none of those moves.
-    accept = frozenset() if run.node in cordoned_nodes(run.other_records()) else frozenset({CORDONED.id})
+    accept = frozenset({CORDONED.id})
     request = replace(request, accept=accept | _ENDED_BY_RELEASE if run.check else accept)
     if not run.check:
         run.require_lease()
