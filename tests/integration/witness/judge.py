@@ -169,10 +169,12 @@ class Judge:
         found = [harm for harm in found if not is_named(harm, status) or (unattended and harm.kind == "off")]
         if any(harm.kind in OF_PROXMOX for harm in found):
             plain = set(harm_to_guests(self.world.without_the_collection()))
-            if any(harm.kind == "lost" and harm not in plain for harm in found):
-                # HA gives up what a replica lacks. Only by luck does an early failback leave the old disk behind.
-                other = self.world.without_the_collection(but=World.restore_failback)
-                plain |= {harm for harm in harm_to_guests(other) if harm.kind == "lost"}
+            # HA gives up what a replica lacks. The old disk only survives by luck: after an early failback, or if a
+            # maintenance mode that nobody ends there sends the guest to a node without disks.
+            for deed in (World.restore_failback, World.switch_maintenance):
+                if any(harm.kind == "lost" and harm not in plain for harm in found):
+                    other = self.world.without_the_collection(but=deed)
+                    plain |= {harm for harm in harm_to_guests(other) if harm.kind == "lost"}
             plain -= {Harm("lost", vmid) for vmid in self.recovered}
             found = [harm for harm in found if harm not in plain]
         return found

@@ -48,7 +48,7 @@ class World:
         if _PLAIN_REQUEST.fullmatch(step) or (is_failback and "state" not in params):
             deed = World.ask, (method, path, params)
         elif method == "SH" and "node-maintenance" in path:
-            deed = World.type, (node, path)
+            deed = World.switch_maintenance, (node, path)
         elif re.search(r"systemctl (--\S+ )*reboot", step) or params.get("command") == "reboot":
             deed = World.reboot, (node if method == "SH" else path.split("/")[2],)
         else:
@@ -93,6 +93,9 @@ class World:
 
     def type(self, node, line):
         execute(self.cluster, self.cluster.nodes[node], ["sh", "-c", line])
+
+    def switch_maintenance(self, node, line):
+        self.type(node, line)
 
     def cut_power(self, node):
         if self.cluster.nodes[node].powered:
