@@ -1,0 +1,51 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The rows that have found a fault, which each test run plays. ``*`` stands for any text."""
+
+CASES = {
+    # HA is handed a guest whose node has no watchdog.
+    "upgrade-stay/sh:install/source-network/nobody": "twice",
+    # Giving the upgrade up lets HA overwrite what the recovery keeps.
+    "upgrade-move/put:ha.*/dies+source-power/recover+abandon": "lost",
+    # A recovered guest stays without HA.
+    "upgrade-stay/wait:pve1.stopping/source-power/recover+abandon": "unprotected",
+    # HA gets a guest back during its migration.
+    "upgrade-move/post:pve1.102.migrate/dies/abandon": "stuck",
+    # The shutdown of a node is taken for the wish of the guest's owner.
+    "upgrade-move/put:ha.*/dies+reboot/abandon": "off",
+    # HA takes a guest elsewhere that a drain has shut down.
+    "drain-restart/post:ha.vm:104.relocate/dies+source-power/repeat": "off",
+    # Each step reads an old record from a node without quorum.
+    "upgrade-move/sh:install/source-corosync/nobody": "untrue",
+    # status does not name a guest that a drain has shut down.
+    "drain-restart/post:pve1.104.shutdown/dies/nobody": "off",
+    # Only the controller would start a VM that cannot migrate live.
+    "upgrade-readme/wait:104.off.*/dies/nobody": "off",
+}
+"""What release 1.6.0 does wrong, with the kind of harm."""
+
+FOUND = (
+    # A node is lost between the shutdown of an HA-managed guest and the request to start it after the reboot.
+    "upgrade-stay/wait:104.qmshutdown/source-power/nobody",
+    "upgrade-stay/wait:104.frozen/source-network/abandon",
+    # An upgrade is called done although somebody has rebooted the node again.
+    "upgrade-stay/put:ha.vm:104/reboot/nobody",
+    # HA is asked for a migration just as the node goes down, and never finishes either.
+    "upgrade-move/put:ha.vm:102/reboot/nobody",
+    # Other ways in which a node without a watchdog, or the guest of a drain, got lost.
+    "upgrade-stay/sh:install/source-corosync/*",
+    "drain-restart/post:ha.vm:104.relocate/source-network/repeat",
+    # An owed start is forgotten.
+    "drain-restart/post:pve1.104.shutdown/dies+reboot/abandon",
+    "drain-stop/post:pve1.105.shutdown/source-network/abandon",
+    "return-stop/post:pve1.105.start/source-corosync/abandon",
+    "return-restart/post:ha.vm:104.relocate/dies/repeat",
+    # A return ends before HA has started the guest.
+    "return-restart/put:ha.vm:104/dies/repeat",
+    # HA's failback overwrites what a recovery keeps.
+    "drain-maintenance/post:pve1.101.migrate/source-power/recover+abandon",
+    # Maintenance mode keeps a guest frozen that a reboot has turned off.
+    "drain-maintenance/wait:101.qmigrate/reboot/nobody",
+    # A container is migrated while its node shuts it down for a reboot, and stays off.
+    "apply/delete:storage.tank/reboot/nobody",
+)

@@ -1,0 +1,49 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Each row of the table that has ever found a fault is right."""
+
+import subprocess
+import sys
+from fnmatch import fnmatchcase
+
+import pytest
+
+from tests.integration.witness.found import CASES, FOUND
+from tests.integration.witness.scenes import SCENES
+from tests.integration.witness.trial import Trial, names_of
+from tools.area import CHECKOUT
+
+pytestmark = pytest.mark.own_lab
+
+RELEASE_1_6 = "749789f4"
+
+
+@pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
+@pytest.mark.parametrize("scene", SCENES, ids=lambda scene: scene.name)
+def test_no_row_is_wrong(scene):
+    names = names_of(scene)
+    patterns = [pattern for pattern in (*FOUND, *CASES) if pattern.startswith(f"{scene.name}/")]
+    found = {pattern: [name for name in names if fnmatchcase(name, pattern)] for pattern in patterns}
+    assert [pattern for pattern in patterns if not found[pattern]] == [], "name the moment that has replaced these"
+    chosen = {f"{scene.name}/undisturbed/none/nobody", *(name for rows in found.values() for name in rows)}
+    results = Trial(scene, chosen.__contains__).play()
+    assert results.keys() == chosen
+    assert {name: reasons for name, reasons in results.items() if reasons} == {}
+
+
+def test_each_row_that_has_found_a_fault_is_of_a_scene():
+    assert {pattern.partition("/")[0] for pattern in (*FOUND, *CASES)} <= {scene.name for scene in SCENES}
+
+
+@pytest.mark.long
+def test_it_finds_what_release_1_6_did_wrong(tmp_path):
+    folders = ["plugins", "roles", "tests/helpers"]
+    archive = subprocess.run(["git", "archive", RELEASE_1_6, *folders], cwd=CHECKOUT, capture_output=True, check=False)
+    if archive.returncode:
+        pytest.skip("this checkout lacks the history")
+    subprocess.run(["tar", "-x"], input=archive.stdout, cwd=tmp_path, check=True)
+    command = [sys.executable, "-m", "tests.integration.witness", f"--checkout={tmp_path}", *CASES]
+    output = subprocess.run(command, cwd=CHECKOUT, capture_output=True, text=True, check=False).stdout
+    wrong = [line.split(" ", 2)[1:] for line in output.splitlines() if line.startswith("WRONG ")]
+    for pattern, kind in CASES.items():
+        assert any(fnmatchcase(name, f"{pattern}:") and f"{kind}: " in why for name, why in wrong), output
