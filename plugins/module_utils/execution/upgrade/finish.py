@@ -161,8 +161,8 @@ def close(task: UpgradeTask, began: int) -> dict[str, Any]:
     result = {"journal": journal, "finished": progress.complete, "remaining": waiting}
     if journal["stopped"]:
         # A step that has failed has printed the whole message.
-        why = f"The upgrade has failed {journal['failed']}." if has_failed_before else journal["stopped"]
-        result |= {"failed": True, "msg": why, "failure": TaskFailed(why).failure()}
+        text = f"The upgrade has failed {journal['failed']}." if has_failed_before else journal["stopped"]
+        result |= {"failed": True, "msg": text, "failure": TaskFailed(text).failure()}
     return result
 
 
