@@ -131,7 +131,7 @@ def test_the_gateway_reboots_with_its_node_once_it_has_onboot():
     assert offered(fails(lab, "drain", **AUTO)) == ["connection-cut"]
     assert not tasks(lab, "qmshutdown", 100)
     done = upgrade(lab, check=False)
-    assert (done.error, fates(done.planned.as_dict())) == ("", {100: "stop", 101: "restart"})
+    assert (done.error, fates(done.planned.as_dict())) == ("", {100: "stop", 101: "stop"})
     assert hardware(lab)[100][:2] == ("pve1", True)
 
 

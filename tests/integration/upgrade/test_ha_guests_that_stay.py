@@ -302,3 +302,30 @@ def test_ha_restarts_such_a_vm_if_it_dies_of_its_migration():
     assert upgrade(lab).kind == "task_failed"
     died_at = tasks(lab, "qmigrate", 101)[0]["endtime"]
     assert tasks(lab, "qmstart", 101)[1]["starttime"] - died_at < 60
+
+
+def test_a_guest_that_ha_puts_on_the_node_during_its_step_does_not_lose_its_power():
+    slow = WITH_DONGLE | {"onboot": 1, "shutdown": "170s"}
+    lab = cluster(others={102: slow, 103: MAIL | {"node": "pve3", "memory": "1G"}})
+    booted = lab.cluster.nodes["pve1"].boot_time
+    with pytest.raises(Killed), killed_when_the_node_takes_over():
+        upgrade(lab)
+    paste(lab, "pve3", "ha-manager migrate vm:103 pve1")
+    lab.advance(1200)
+    assert lab.cluster.nodes["pve1"].boot_time == booted
+    assert all(works(lab, vmid) for vmid in (100, 102, 103))
+
+
+def test_a_guest_in_the_state_error_keeps_no_node_out_of_service():
+    lab = cluster()
+
+    def break_guest(_node):
+        lab.cluster.faults.add({"task": "qmstart", "vmid": 101, "effect": "fail"})
+        lab.post(f"/nodes/{lab.cluster.guest(101).node}/qemu/101/status/stop")
+        lab.advance(60)
+        paste(lab, "pve2", "ha-manager set vm:101 --state started")
+        lab.advance(400)
+
+    job = upgrade(lab, before=break_guest, accept_checks=["guests"])
+    assert "pve1  is in service" in job.text
+    assert "you have disabled and repaired it" in job.text + job.error

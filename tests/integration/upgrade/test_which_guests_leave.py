@@ -45,7 +45,7 @@ def test_only_max_down_asks_for_a_restart_migration(limit, leaving):
 def test_a_vm_that_could_not_return_stays_and_the_plan_names_the_way_out():
     lab = start(ONE_WAY, nodes={"pve1": OLD_CPU, "pve2": NEW_CPU, "pve3": NEW_CPU})
     job = upgrade(lab, nodes=["pve1"])
-    assert not job.error and "without homing, it would migrate to pve" in job.text
+    assert not job.error and "without homing, it would migrate to pve" in job.planned.stays[0].why
     assert places(lab) == {100: "pve1"} and not tasks(lab, "qmigrate", 100)
 
 

@@ -27,11 +27,13 @@ def shutdown(vmid, kind="qemu", hastate=None):
 GROUPS = [[shutdown(101, hastate="started"), shutdown(200, "lxc")], [shutdown(100)]]
 
 
-def run(folder, fails="", fails_too=""):
+def run(folder, fails="", fails_too="", guest_runs=False):
     """Return the exit status, and the commands that change something. No program of this machine is on the path."""
     for program in PROGRAMS:
         (folder / program).write_text(STUB)
         (folder / program).chmod(0o755)
+    (folder / "pgrep").write_text(f"#!/bin/sh\nexit {int(not guest_runs)}\n")
+    (folder / "pgrep").chmod(0o755)
     settings = {"PATH": str(folder), "LOG": str(folder / "log"), "FAILS": fails, "FAILS_TOO": fails_too}
     status = subprocess.run(["/bin/sh", "-c", reboot_script(GROUPS)], env=settings, check=False).returncode
     lines = (folder / "log").read_text().splitlines()
@@ -61,4 +63,10 @@ def test_a_guest_that_ha_has_given_up_is_disabled_first(tmp_path):
 def test_a_reboot_that_fails_starts_everything_again(tmp_path, failing):
     status, log = run(tmp_path, failing)
     assert status == 1
+    assert log[-4:] == ["systemctl start pve-ha-lrm", "qm start 100", "ha-manager set vm:101", "pct start 200"]
+
+
+def test_a_guest_that_has_come_meanwhile_prevents_the_reboot(tmp_path):
+    status, log = run(tmp_path, guest_runs=True)
+    assert status == 1 and "systemctl reboot" not in log
     assert log[-4:] == ["systemctl start pve-ha-lrm", "qm start 100", "ha-manager set vm:101", "pct start 200"]

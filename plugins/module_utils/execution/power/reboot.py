@@ -21,6 +21,7 @@ from ...model.guests.start_command import start_command
 from ...model.guests.startup import STOP_TIMEOUT_S
 from ...model.ha.timing import HA_ACTS_S, HA_ROUND_S
 from ..node.host import Host
+from ..node.processes import LIST_GUESTS
 from .shutdown import patience_s
 from .together import Shutdown
 
@@ -52,13 +53,15 @@ def _reboot(managed: Sequence[Shutdown]) -> str:
     """Return the commands that reboot, and leave HA-managed guests as a plain reboot does: frozen, and to be started.
 
     HA freezes the services of a resource manager that is stopped. So it neither starts nor migrates them until the
-    node is back, whatever its shutdown policy is.
+    node is back, whatever its shutdown policy is. Nor does it shut down a guest that it has put on the node meanwhile,
+    so such a guest prevents the reboot.
     """
     if not managed:
         return "systemctl reboot && exit 0"
     starts = " && ".join(map(_start_command, managed))
     frozen = f"systemctl stop pve-ha-lrm && sleep {_FREEZE_S}"
-    return f"{frozen} && {starts} && systemctl reboot && exit 0; systemctl start pve-ha-lrm"
+    if_empty = f"{shlex.join(LIST_GUESTS)} || {{ {starts} && systemctl reboot && exit 0; }}"
+    return f"{frozen} && {{ {if_empty}; }}; systemctl start pve-ha-lrm"
 
 
 def _shutdown_command(item: Shutdown) -> str:

@@ -274,6 +274,9 @@ class Failback(LoanKind):
             return None
         if objection := _not_at_rest(guest, now):
             return objection
+        if guest.hastate == "error":
+            # HA accepts no change of such a resource but the state "disabled".
+            return Objection(f"{guest.label} is in the HA state error", "you have disabled and repaired it")
         if node := now.kept_data_at_risk(guest, failback=True):
             return _keeps_data(node)
         targets = now.failback_targets(guest)
