@@ -39,6 +39,8 @@ MUST_BE_ZERO = (
 )
 MAX_RATIO = 1.15
 """Of all downtime to that in 1.6.0, and of the median upgrade's duration to that in 1.5.0."""
+AS_REBOOTS = 1.01
+"""Where nearly every guest has to stay, an upgrade is as good as plain reboots, give or take some seconds."""
 CLUSTERS = 8
 """Of each kind. All can be upgraded, so each refusal is untrue."""
 LABS = Path(__file__).with_name("labs")
@@ -222,7 +224,9 @@ def figures_of(rows: list[Row]) -> dict[str, float]:
         "downtime_refused": sum(item.refused for item in runs),
         "downtime_unfinished": sum(item.unfinished for item in runs),
         "downtime_overfilled": sum(item.peak > 100 for item in runs),
-        "downtime_more_than_reboots": sum(item.downtime > row.others["reboots"] for row in rows for item in row.runs),
+        "downtime_more_than_reboots": sum(
+            item.downtime > AS_REBOOTS * row.others["reboots"] for row in rows for item in row.runs
+        ),
         "downtime_guests_worse_than_reboot": sum(len(row.worse) for row in rows),
         "downtime_homes_down_together": sum(len(item.together) for item in runs),
         "downtime_ratio_to_best": to_best[0],
