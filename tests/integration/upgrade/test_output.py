@@ -6,9 +6,12 @@ from __future__ import annotations
 
 import pytest
 
+from ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade.steps import run_step
+from ansible_collections.pve.mobility.plugins.module_utils.failure import with_changes
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.plan import parse_plan
 from ansible_collections.pve.mobility.plugins.plugin_utils.reports import page, plan
 from pve_lab.pve.repository import publish
+from tests.helpers.upgrade_job import MobilityError
 from tests.integration.upgrade import steps
 from tests.integration.upgrade.steps import DPKG_FAILS, job
 from tests.integration.upgrade.versions import NEWER, cluster
@@ -71,3 +74,14 @@ def test_the_headline_of_a_failed_run_says_where(start):
     lab.cluster.faults.add(DPKG_FAILS)
     assert job(lab, drop_safeguards=["before"]).run().report["answer"].startswith("Failed while installing on pve1. ")
     assert job(lab).succeed().report["answer"].startswith("2 of 2 nodes done")
+
+
+def test_the_report_of_a_failed_run_does_not_say_that_nothing_was_changed(start):
+    failing = job(start(), before=steps.refuse)
+    failing.looked = failing.step("look")
+    with pytest.raises(MobilityError):
+        failing._upgrade()
+    task = failing.task()
+    result = run_step(task, failing, {"step": "close", "began": failing.looked["began"]})
+    message = with_changes(result, task.session.written, refusal=True)["msg"]
+    assert message == "The upgrade has failed while preparing pve1."

@@ -160,6 +160,7 @@ def close(task: UpgradeTask, began: int) -> dict[str, Any]:
             run.lease.release()
     result = {"journal": journal, "finished": progress.complete, "remaining": waiting}
     if journal["stopped"]:
+        task.session.written.mention_none = False
         # A step that has failed has printed the whole message.
         text = f"The upgrade has failed {journal['failed']}." if has_failed_before else journal["stopped"]
         result |= {"failed": True, "msg": text, "failure": TaskFailed(text).failure()}
