@@ -25,6 +25,7 @@ CASES = {
 """What release 1.6.0 does wrong, with the kind of harm."""
 
 FOUND = (
+    "upgrade-move/post:pve2.102.migrate/*-power/recover+repeat",
     # A node is lost between the shutdown of an HA-managed guest and the request to start it after the reboot.
     "upgrade-stay/wait:104.qmshutdown/source-power/nobody",
     "upgrade-stay/wait:104.frozen/source-network/abandon",

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Each row of the table that has ever found a fault is right."""
+"""The table has no wrong row. CI plays a sample of each scene, and each row that has ever found a fault."""
 
 import subprocess
 import sys
@@ -12,9 +12,11 @@ from tests.integration.witness.found import CASES, FOUND
 from tests.integration.witness.scenes import SCENES
 from tests.integration.witness.trial import Trial, names_of
 from tools.area import CHECKOUT
+from tools.sample import sample
 
 pytestmark = pytest.mark.own_lab
 
+ROWS_OF_A_SCENE = 20
 RELEASE_1_6 = "749789f4"
 
 
@@ -25,7 +27,7 @@ def test_no_row_is_wrong(scene):
     patterns = [pattern for pattern in (*FOUND, *CASES) if pattern.startswith(f"{scene.name}/")]
     found = {pattern: [name for name in names if fnmatchcase(name, pattern)] for pattern in patterns}
     assert [pattern for pattern in patterns if not found[pattern]] == [], "name the moment that has replaced these"
-    chosen = {f"{scene.name}/undisturbed/none/nobody", *(name for rows in found.values() for name in rows)}
+    chosen = set(sample(names, ROWS_OF_A_SCENE, always={name for rows in found.values() for name in rows}))
     results = Trial(scene, chosen.__contains__).play()
     assert results.keys() == chosen
     assert {name: reasons for name, reasons in results.items() if reasons} == {}

@@ -45,6 +45,7 @@ def complete(run: UpgradeRun, began: int) -> None:
         return
     for purpose in batches.AT_END:
         batches.move_all(run, purpose, began)
+    _require_upgraded_nodes_online(run)
     _give_back_the_rest(run)
     moves.warn_of_unrestored_guests(run)
     moves.settle_changes(run)
@@ -57,6 +58,20 @@ def complete(run: UpgradeRun, began: int) -> None:
         lock_pool.unlock(run.task)
     progress.complete = True
     run.save()
+
+
+def _require_upgraded_nodes_online(run: UpgradeRun) -> None:
+    """Refuse to call an upgrade done while one of its nodes is gone again.
+
+    :raises TaskFailed: one is offline, and the user has not accepted that.
+    """
+    accepted = run.request.accept_checks
+    for node in run.task.resources().nodes:
+        if node.name in run.progress.nodes and not node.online and not {"nodes", f"nodes:{node.name}"} & set(accepted):
+            raise TaskFailed(
+                f"{node.name} was upgraded, but is {node.status} now. Bring it back, or set"
+                f" accept_checks=nodes:{node.name}."
+            )
 
 
 def _give_back_the_rest(run: UpgradeRun) -> None:
