@@ -93,11 +93,11 @@ def _check_removal_can_end(state: ClusterState, guest: Guest, job: ReplicationJo
     node = state.node(job.target)
     if node is not None and node.online:
         return
-    keep = f"pvesr delete {job.id} --keep"
+    keep = "remove it with replication_job, state: absent and cleanup: keep"
     yield FAILING.found(
         f"replication job {job.id} of {guest.label} is marked for removal, but {job.target}"
         f" {'has left the cluster' if node is None else f'is {node.status}'}",
-        f"run: {keep}" if node is None else f"bring {job.target} back, or leave the copy there: {keep}",
+        keep if node is None else f"bring {job.target} back, or {keep}",
         guest=guest.vmid,
         node=job.target,
         job=job.id,
