@@ -132,7 +132,7 @@ def test_a_node_that_is_not_proven_healthy_stays_out_of_service(start, monkeypat
             monkeypatch.setattr(LabHost, "run", no_route)
 
     failed = job(lab, before_step=trouble, **({cause: refuse} if cause in ("install", "after") else {})).run()
-    held = "pve1 stays out of service: HA maintenance mode stays on; noout is set for osd.0; 120 gpu is shut down"
+    held = "pve1 stays out of service: HA maintenance mode stays on; 120 gpu is shut down; noout is set for osd.0"
     assert held in failed.error
     assert held in failed.report["answer"]
     assert not failed.report["good"]
