@@ -84,6 +84,7 @@ GUEST_CHANGES_NODE: Effect[MoveFacts] = Effect(
         capacity.check_cpu_count,
         capacity.check_cpu_use,
         network.check_network_devices,
+        network.check_bridges_lead_to_same_lan,
         local_networks.check_uplinks,
         local_networks.check_peers_of_move,
         migration_network.check_target_address,

@@ -52,7 +52,6 @@ def check_network_devices(move: MoveFacts) -> Iterator[Finding]:
                 continue
             yield from _report_missing_bridge(move, nic, bridge, target_bridges)
         elif bridge is not None:
-            yield from _check_same_lan(move, nic, bridge)
             yield from _check_vlans(move, nic, bridge)
             yield from _check_mtu(move, nic, bridge)
 
@@ -164,6 +163,14 @@ def _report_missing_bridge(
     )
     # The API asks the kernel whether a listed bridge is active, and Proxmox VE itself keeps a VNet to its zone.
     yield missing if is_inactive or is_vnet else _adjust_if_unsure(move, missing)
+
+
+def check_bridges_lead_to_same_lan(move: MoveFacts) -> Iterator[Finding]:
+    """Report bridges of another network. That is for one cluster: between two, the user maps the bridges."""
+    for nic in move.config.nics if move.config is not None else ():
+        bridge = move.state.interface(move.target.name, nic.bridge) if nic.bridge else None
+        if bridge is not None and bridge.active:
+            yield from _check_same_lan(move, nic, bridge)
 
 
 def _check_same_lan(move: MoveFacts, nic: Nic, bridge: Interface) -> Iterator[Finding]:

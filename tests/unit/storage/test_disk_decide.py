@@ -65,6 +65,8 @@ class Answers:
 
     typed_names = new_rows = ()
     host_of = None
+    host = "pve1:8006"
+    quorum_seen = ("", 0.0)
 
     def __init__(self, answers: dict[str, Any]) -> None:
         self.connection = Connection(("pve1:8006",), "root@pam")
@@ -77,7 +79,7 @@ class Answers:
     def get(self, path: str, params: dict[str, Any] | None = None, fresh: float = 0.0) -> Any:
         self.asked.append(path)
         key = f"{path}?{params['snapshot']}" if params and params.get("snapshot") else path
-        answer = ({"/pools": []} | self.answers)[key]
+        answer = ({"/pools": [], "/cluster/ha/status/current": [{"quorate": 1}]} | self.answers)[key]
         if isinstance(answer, MobilityError):
             raise answer
         return answer

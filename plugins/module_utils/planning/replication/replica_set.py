@@ -251,7 +251,7 @@ class GuestPlan:
         A job whose guest is gone protects nothing.
         """
         home = self.guest.node
-        lost = [job.target for job in self.removed if job.removing is None and self.online(job.target)]
+        lost = [job.target for job in self.removed if self.online(job.target)]
         staying = [job.target for id, job in self.before.items() if id in self.after and self.online(job.target)]
         loss = ReplicaLoss(guest=self.guest, lost=lost, home_online=not home or self.online(home), staying=staying)
         return REPLICA_GOES.judge(loss)
