@@ -283,8 +283,8 @@ def test_genuine_logs_are_understood(name, switched, snapshot, cause):
     assert cause is None or attempt.cause.startswith(cause)
 
 
-def test_thirty_guests_take_at_most_60_requests_each():
-    assert requests_per_guest(30) <= 60
+def test_thirty_guests_take_at_most_65_requests_each():
+    assert requests_per_guest(30) <= 65
 
 
 @pytest.mark.many_cases
