@@ -132,7 +132,11 @@ def test_a_node_that_is_not_proven_healthy_stays_out_of_service(start, monkeypat
             monkeypatch.setattr(LabHost, "run", no_route)
 
     failed = job(lab, before_step=trouble, **({cause: refuse} if cause in ("install", "after") else {})).run()
-    held = "pve1 stays out of service: HA maintenance mode stays on; 120 gpu is shut down; noout is set for osd.0"
+    held = "pve1 stays out of service: HA maintenance mode stays on; 120 gpu is shut down; "
+    if cause == "after":
+        assert not lab.get("/nodes/pve1/qemu/101/config").get("onboot")
+        held += "onboot is turned off for 101 retired on pve1; "
+    held += "noout is set for osd.0"
     assert held in failed.error
     assert held in failed.report["answer"]
     assert not failed.report["good"]
