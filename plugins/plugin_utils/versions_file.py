@@ -9,8 +9,9 @@ from pathlib import Path
 import yaml
 
 from ..module_utils.common.errors import Invalid
-from ..module_utils.inputs.files import absolute_path, read_text, writing
+from ..module_utils.inputs.files import absolute_path, writing
 from ..module_utils.model.software.hypervisor import MANAGER, Versions, why_invalid
+from .yaml_file import read_yaml_text
 
 FORMAT = 1
 MAX_BYTES = 64 * 1024
@@ -31,7 +32,7 @@ def as_text(versions: Versions) -> str:
 def read_versions_file(path: str) -> dict[str, str]:
     """:raises Invalid: names the file, the line and the fix."""
     where = f"The {_WHAT} {absolute_path(path)}"
-    text = read_text(path, _WHAT, max_bytes=MAX_BYTES, fallback="cp1252")
+    text = read_yaml_text(path, _WHAT, max_bytes=MAX_BYTES)
     try:
         # Only nodes keep 9.10 as it was typed, and show a key that is there twice.
         top = _entries(yaml.compose(text, yaml.SafeLoader), where)

@@ -20,13 +20,13 @@ from ..module_utils.common.errors import Invalid
 from ..module_utils.common.ignoring import ignoring
 from ..module_utils.common.quantity import format_short_list, singular_or_plural
 from ..module_utils.execution.drift.wanted import VARIABLES
-from ..module_utils.inputs.files import absolute_path, read_text
+from ..module_utils.inputs.files import absolute_path
 from .action import ROLES
 from .extra_vars import refuse_misspelt, role_variables
 from .inventory_action import InventoryAction
 from .reports import page
+from .yaml_file import LOADER, read_yaml_text, require_within_limits
 
-MAX_FILE_BYTES = 8 * 2**20
 _BEGINNINGS = ("pve", "zfs", "mig", "rep", "pla")
 
 
@@ -63,7 +63,8 @@ class WantedAction(InventoryAction):
         others = [str(name) for name in found if name not in VARIABLES]
         refuse_misspelt(others, VARIABLES, found)
         templates = " ".join(re.findall(r"{{.*?}}", text, re.DOTALL))
-        unused = [name for name in others if name not in re.findall(r"\w+", templates)]
+        used = set(re.findall(r"\w+", templates))
+        unused = [name for name in others if name not in used]
         if unused and warn:
             Display().warning(
                 f"Of the cluster file {where}, these variables are not used: {format_short_list(unused)}."
@@ -82,7 +83,7 @@ class WantedAction(InventoryAction):
             # Ansible has read them already, so this only fails for what is no regular file, such as a pipe.
             with ignoring(OSError, UnicodeError):
                 if file.is_file():
-                    refuse_repeated(file.read_text(encoding="utf-8-sig"), absolute_path(str(file)))
+                    _check_file_of_variables(absolute_path(file))
 
     def _refuse_misplaced(self) -> dict[str, Any]:
         """:raises Invalid: the variables are those of the nodes, and not of the host that stands for the cluster."""
@@ -118,7 +119,15 @@ class WantedAction(InventoryAction):
 
 
 def read_cluster_file(path: str | Path) -> str:
-    return read_text(path, "cluster file", max_bytes=MAX_FILE_BYTES, fallback="cp1252")
+    return read_yaml_text(path, "cluster file")
+
+
+def _check_file_of_variables(path: Path) -> None:
+    """:raises Invalid: a file that Ansible has loaded has our variables, and is beyond a limit or repeats one."""
+    text = path.read_text(encoding="utf-8-sig")
+    if any(name in text for name in VARIABLES):
+        require_within_limits(text, f"cluster file {path}")
+        refuse_repeated(text, path)
 
 
 def refuse_repeated(text: str, where: Path) -> None:
@@ -127,7 +136,7 @@ def refuse_repeated(text: str, where: Path) -> None:
     :raises Invalid: one of our variables, or a key in one, is there twice.
     """
     try:
-        root = yaml.compose(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader))
+        root = yaml.compose(text, LOADER)
     except (yaml.YAMLError, RecursionError):
         return
     if not isinstance(root, yaml.MappingNode):

@@ -10,7 +10,9 @@ import sys
 
 import pytest
 
+from ansible_collections.pve.mobility.plugins.module_utils.common.errors import Invalid
 from ansible_collections.pve.mobility.plugins.module_utils.inputs import limits
+from ansible_collections.pve.mobility.plugins.plugin_utils.wanted import read_cluster_file
 from pve_lab.cluster_file import files as lab_limits
 from tools.area import CHECKOUT, COLLECTIONS
 
@@ -54,6 +56,32 @@ def test_a_file_beyond_a_limit_is_refused(tmp_path, reader, content):
     (sentence,) = done.stderr.splitlines()
     assert done.returncode > 0
     assert str(path) in sentence and "the limit of" in sentence
+
+
+CLUSTER_FILES = {
+    "many": (lambda: "a: [" + "1," * 3 * 2**20 + "]", "400,000 values"),
+    "only JSON": (lambda: '["\\ud83d\\ude00",' + "1," * 2**20 + "1]", "400,000 values"),
+    "aliases": (lambda: ALIASES, "400,000 values"),
+    "long aliases": (lambda: f"a: &a {'x' * 10**6}\nb: [{'*a,' * 10}]", "8 MiB"),
+    "deep": (lambda: "[" * 10**5, "50 levels"),
+    "deep aliases": (lambda: "- &a0 x\n" + "".join(f"- &a{n + 1} [*a{n}]\n" for n in range(60)), "50 levels"),
+    "circle": (lambda: "a: &a [*a]", "50 levels"),
+}
+
+
+@pytest.mark.parametrize("name", CLUSTER_FILES)
+def test_a_cluster_file_is_measured_before_it_is_loaded(tmp_path, name):
+    content, limit = CLUSTER_FILES[name]
+    (tmp_path / "cluster.yml").write_text(content())
+    with pytest.raises(Invalid, match=f"the limit of {limit}"):
+        read_cluster_file(tmp_path / "cluster.yml")
+
+
+def test_a_cluster_file_may_have_a_rule_for_each_of_5000_guests(tmp_path):
+    text = "usual: &usual {replicas: [pve1, pve2, pve3], schedule: '*/15', rate: 50}\nreplication_rules:\n"
+    text += "".join(f"- {{<<: *usual, name: r{vmid}, guests: [{vmid}]}}\n" for vmid in range(100, 5100))
+    (tmp_path / "cluster.yml").write_text(text)
+    assert read_cluster_file(tmp_path / "cluster.yml") == text
 
 
 def test_the_page_states_every_limit():
