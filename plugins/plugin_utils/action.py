@@ -284,18 +284,21 @@ class Action(ActionBase):
         if not path or self._task.check_mode or self._task.async_val:
             return result
         about: dict[str, Any] = {key: arguments[key] for key in ("node", "state", "storage") if key in arguments}
-        away = result.get("failure", {}).get("kind") == "node_unreachable"
+        is_written = self.write_report(name, path, {**result, **result.get("failure", {}), **about})
+        return {**result, "report": path if is_written else None}
+
+    def write_report(self, module: str, path: str, facts: Mapping[str, Any]) -> bool:
+        """Write the report of a module's work, and return whether that has worked."""
+        away = facts.get("failure", {}).get("kind") == "node_unreachable"
         found = {} if away else self.snapshot("cluster")
         cluster = {key: found.get(key) for key in ("name", "version", "collected_at")}
         try:
-            _REPORTS[name](
-                path, self.with_commands({**result, **result.get("failure", {}), **about, "cluster": cluster})
-            )
+            _REPORTS[module](path, self.with_commands({**facts, "cluster": cluster}))
         except Invalid as problem:
             # Good work does not fail because the disk is full now.
             self.warn(str(problem))
-            path = None
-        return {**result, "report": path}
+            return False
+        return True
 
     # ------------------------------------------------ modules of the collection
 

@@ -9,33 +9,28 @@
   # Before maintenance mode ends.
   when: drain_node_hook_names != [] or drain_node_report is truthy
 
-- name: Find out what the drain has set
-  pve.mobility.status_info:
-  register: drain_node_status
-
-- name: Find the host of the node
-  pve.mobility.node_hosts_info:
-    nodes: ["{{ drain_node_name }}"]
-  register: drain_node_found
-  when:
-    - drain_node_host | lower in ['', drain_node_name | lower]
-    - drain_node_wants_maintenance or 'maintenance' in drain_node_status.work | map(attribute='flags') | flatten | map(attribute='kind')
+- name: Find out whether maintenance mode ends
+  pve.mobility.drain_hooks:
+    step: decide
+    node: "{{ drain_node_name }}"
+    maintenance: "{{ drain_node_wants_maintenance }}"
+    take_over: "{{ drain_node_take_over }}"
+  register: drain_node_mode
 
 - name: Take the node out of maintenance mode
-  when:
-    - drain_node_wants_maintenance or 'maintenance' in drain_node_own | map(attribute='flags') | flatten | map(attribute='kind')
-    # The next task refuses to interfere with other work.
-    - drain_node_take_over | bool or 'running' not in drain_node_own | map(attribute='state')
-    - drain_node_name | lower not in drain_node_others | map(attribute='cordoned') | flatten | map('lower')
-  vars:
-    drain_node_own: "{{ drain_node_status.work | selectattr('title', 'match', '(?i)drain of ' ~ drain_node_name | regex_escape ~ '$') }}"
-    drain_node_others: "{{ drain_node_status.work | rejectattr('kind', 'eq', 'drain') }}"
+  when: drain_node_mode.ends
   block:
+    - name: Find the host of the node
+      pve.mobility.node_hosts_info:
+        nodes: ["{{ drain_node_name }}"]
+      register: drain_node_found
+      when: drain_node_host | lower in ['', drain_node_name | lower]
+
     - name: Ask for the end of maintenance mode, because guests are off
       pve.mobility.node_maintenance: {node: "{{ drain_node_name }}", state: inactive, wait: false}
       delegate_to: "{{ drain_node_delegate }}"
       register: drain_node_leaving
-      when: drain_node_own | selectattr('stopped') | list != []
+      when: drain_node_mode.guests_are_off
 
     - name: Start the guests that stayed, while HA brings others back
       pve.mobility.drain_hooks:
@@ -75,7 +70,7 @@
         state: "{{ drain_node_state }}"
         policy: "{{ drain_node_whole }}"
         # In check mode, the node is still in maintenance mode.
-        accept: "{{ drain_node_accept + (['node-maintenance'] if ansible_check_mode and drain_node_switched is not skipped else []) }}"
+        accept: "{{ drain_node_accept + (['node-maintenance'] if ansible_check_mode and drain_node_mode.ends else []) }}"
         stop_timeout: "{{ drain_node_stop_timeout }}"
         exclude: "{{ drain_node_exclude }}"
         hooks: "{{ drain_node_hook_names }}"
@@ -98,9 +93,22 @@
         pve_guests: "{{ drain_node_foreseen.guests | default([]) | rejectattr('action', 'eq', 'shutdown') }}"
       when: drain_node_before_drain != '' and pve_guests != []
 
-    - name: Start the guests that were shut down, or bring all back
-      pve.mobility.drain: *drain
-      register: drain_node_result
+    - name: Undo the drain
+      block:
+        - name: Start the guests that were shut down, or bring all back
+          pve.mobility.drain: *drain
+          register: drain_node_result
+      always:
+        - name: Add what maintenance mode has migrated
+          pve.mobility.drain_hooks:
+            step: total
+            node: "{{ drain_node_name }}"
+            results:
+              - "{{ drain_node_result | combine({'state': drain_node_state}) }}"
+              - "{{ drain_node_followed }}"
+              - "{{ drain_node_switched }}"
+          register: drain_node_total
+          when: drain_node_mode.ends and not ansible_check_mode
 
     - name: Remember the guests that were not foreseen
       ansible.builtin.include_tasks: owe.yml
@@ -122,8 +130,3 @@
   when: drain_node_state == 'returned'
   vars:
     drain_node_away: "{{ drain_node_result.left | default([]) }}"
-
-- name: Add what maintenance mode has migrated
-  ansible.builtin.include_tasks: count.yml
-  vars: {drain_node_failbacks: "{{ drain_node_followed.moves | default([]) }}"}
-  when: drain_node_switched is not skipped and not ansible_check_mode

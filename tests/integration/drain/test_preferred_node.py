@@ -2,9 +2,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """A guest that an HA rule brings back to its node only leaves in maintenance mode."""
 
+import json
+
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked
+from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.maintenance_mode import decide_end
 from tests.helpers.client import Lab
 from tests.helpers.drain_case import drain
 from tests.helpers.harness import play, running_lab
@@ -52,17 +55,43 @@ def test_check_mode_refuses_too(tmp_path):
         drain(Lab.from_dict(CLUSTER), tmp_path / "journal", check=True, require_empty=True)
 
 
-def test_a_guest_that_stayed_does_not_wait_for_the_failback():
+def test_a_guest_that_stayed_does_not_wait_for_the_failback(tmp_path):
     guests = {
         100: CLUSTER["guests"][100] | {"memory": "32G"},
         101: CLUSTER["guests"][101] | {"ha": True},
     }
     cluster = CLUSTER | {"guests": guests, "node_defaults": {"link_speed": "1Gbit", "release": 9.3}}
     with running_lab(cluster) as lab:
-        play("pve.mobility.evacuate_node", lab, variables={"node": "pve1", "stay": "101", "maintenance": True})
-        said = play("pve.mobility.evacuate_node", lab, variables={"node": "pve1", "state": "returned"})
+        report = tmp_path / "report.json"
+        variables = {"node": "pve1", "report": str(report)}
+        play("pve.mobility.evacuate_node", lab, variables=variables | {"stay": "101", "maintenance": True})
+        drained = json.loads(report.read_text())
+        said = play("pve.mobility.evacuate_node", lab, variables=variables | {"state": "returned"})
+        returned = json.loads(report.read_text())
         tasks = [row for node in CLUSTER["nodes"] for row in lab.api(f"/nodes/{node}/tasks")]
     [started] = [row for row in tasks if (row["type"], row["id"]) == ("qmstart", "101")]
     [failback] = [row for row in tasks if row["type"] == "qmigrate" and row["node"] != "pve1"]
     assert started["node"] == "pve1" and started["endtime"] < failback["endtime"]
     assert "1 guest migrated" in said, said.text
+    for made in (drained, returned):
+        assert (made["good"], made["totals"]["moves"]) == (True, 1), made["answer"]
+    assert [(row["vmid"], row["way"][-1]) for row in returned["guests"]] == [(100, "pve1")]
+
+
+OWN = {"kind": "drain", "subject": "PVE1", "state": "waiting", "flags": [{"kind": "maintenance"}], "stopped": []}
+
+
+@pytest.mark.parametrize(
+    ("work", "options", "ends"),
+    [
+        ([OWN], {}, True),
+        ([OWN | {"subject": "pve10"}], {}, False),
+        ([OWN | {"flags": []}], {}, False),
+        ([], {"is_asked_for": True}, True),
+        ([OWN | {"state": "running"}], {"is_asked_for": True}, False),
+        ([OWN | {"state": "running"}], {"take_over": True}, True),
+        ([OWN, {"kind": "upgrade", "cordoned": ["pve1"]}], {"take_over": True}, False),
+    ],
+)
+def test_maintenance_mode_only_ends_if_no_other_work_needs_it(work, options, ends):
+    assert decide_end(work, "pve1", **{"is_asked_for": False, "take_over": False} | options)["ends"] is ends

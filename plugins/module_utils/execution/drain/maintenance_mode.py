@@ -1,0 +1,61 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""HA maintenance mode around a drain: whether it ends, and what it adds to the drain's result."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from ...model.records.record import MAINTENANCE_MODE
+from ...planning.placement.progress import MAINTENANCE
+from .record import KIND
+
+Result = Mapping[str, Any]
+
+
+def decide_end(work: Sequence[Result], node: str, *, is_asked_for: bool, take_over: bool) -> dict[str, bool]:
+    """Return whether undoing a drain ends the node's maintenance mode, and whether guests wait for their start.
+
+    :param work: the recorded work, as ``status_info`` returns it.
+    :param is_asked_for: whether the user wants to end the mode, even if the drain has not turned it on.
+    """
+    name = node.lower()
+    is_ours = False
+    is_held = False
+    guests_are_off = False
+    for row in work:
+        if row["kind"] != KIND:
+            is_held |= name in map(str.lower, row["cordoned"])
+        elif row["subject"].lower() == name:
+            is_ours |= any(flag["kind"] == MAINTENANCE_MODE for flag in row["flags"])
+            is_held |= row["state"] == "running" and not take_over
+            guests_are_off |= bool(row["stopped"])
+    # If other work holds the node, the drain's next step refuses, and says why.
+    return {"ends": (is_ours or is_asked_for) and not is_held, "guests_are_off": guests_are_off}
+
+
+def with_moves_of_ha(drain: Result, switches: Sequence[Result], *, returning: bool) -> dict[str, Any]:
+    """Return the result of a drain or of its return, with what HA has migrated for maintenance mode.
+
+    :param switches: the results of the tasks that have followed the switch: after a drain, and before a return.
+    """
+    result = {**drain, **drain.get("failure", {})}
+    by_ha: dict[int, Result] = {}
+    for switch in switches:
+        by_ha |= {move["vmid"]: move for move in switch.get("moves", ())}
+        result["duration_s"] = (result.get("duration_s") or 0) + switch.get("duration_s", 0)
+    own = [move for move in result.get("moves", ()) if move["state"] != MAINTENANCE or move["vmid"] not in by_ha]
+    if returning:
+        return result | {"moves": [*by_ha.values(), *own]}
+    gone = {vmid for vmid, move in by_ha.items() if move["state"] == "moved"}
+    result["moves"] = [*own, *by_ha.values()]
+    result["left"] = [row for row in result["left"] if row["vmid"] not in gone]
+    if result["empty"] is False and gone:
+        result["empty"] = all(row["status"] == "stopped" and not row["moving"] for row in result["left"])
+    return result
+
+
+def migrated_guests(result: Result) -> list[int]:
+    """Return the VMIDs of the guests that have migrated, once the switch of maintenance mode is over."""
+    return sorted({move["vmid"] for move in result["moves"] if move["state"] in ("moved", MAINTENANCE)})
