@@ -72,8 +72,10 @@ def _is_run_directly() -> bool:
 
 def require_limit_leaves_host(playbook: str, host: str, pattern: str, groups: Groups, loader: Any) -> None:
     """:raises Invalid: the play only runs on this host because the limit has left it none of its own."""
-    if context.CLIARGS.get("subset") and host not in matching(pattern, groups, loader):
-        raise Invalid(f"--limit leaves out {pattern}, for which {playbook} runs. {_instead(playbook, [host])}")
+    limit = context.CLIARGS.get("subset")
+    if limit and host not in matching(pattern, groups, loader):
+        left = matching("all", groups, loader, limit)
+        raise Invalid(f"--limit leaves out {pattern}, for which {playbook} runs. {_instead(playbook, left, groups)}")
 
 
 def require_limit_is_obeyed(playbook: str, variables: Mapping[str, Any], given: Mapping[str, Any], loader: Any) -> None:
@@ -95,14 +97,16 @@ def require_limit_is_obeyed(playbook: str, variables: Mapping[str, Any], given: 
     names = {name for host in named for name in (host, host.partition(".")[0])}
     is_obeyed = chosen and names.issuperset(map(str, chosen if isinstance(chosen, list) else [chosen]))
     if named and not is_obeyed:
-        raise Invalid(f"{playbook} works on the whole cluster, and would ignore --limit. {_instead(playbook, named)}")
+        advice = _instead(playbook, named, groups)
+        raise Invalid(f"{playbook} works on the whole cluster, and would ignore --limit. {advice}")
 
 
-def _instead(playbook: str, hosts: Collection[str]) -> str:
+def _instead(playbook: str, hosts: Collection[str], groups: Groups) -> str:
     variable = _CHOOSING.get(playbook)
     if variable is None:
         return "Leave out --limit, or use it to choose among the hosts in pve_hosts."
     example = f"{variable}=…"
-    if variable in ("node", "nodes") and len(hosts) <= 5:
-        example = f"{variable}={','.join(host.partition('.')[0] for host in hosts)}"
+    nodes = [host.partition(".")[0] for host in likely_nodes(groups) if host in hosts]
+    if (variable == "nodes" and 1 <= len(nodes) <= 5) or (variable == "node" and len(nodes) == 1):
+        example = f"{variable}={','.join(nodes)}"
     return f"Leave out --limit, and choose with -e {example} instead."

@@ -57,6 +57,10 @@ def test_the_refusal_of_an_upgrade_names_its_option(site, words):
     assert "-e nodes=pve2 " in refusal(site, "rolling_upgrade", "--limit", *words.split())
 
 
+def test_the_refusal_names_all_nodes_of_the_limit(site):
+    assert "-e nodes=pve1,pve3 " in refusal(site, "rolling_upgrade", "--limit", "!pve2")
+
+
 @pytest.mark.parametrize(
     ("playbook", "variables"),
     [
