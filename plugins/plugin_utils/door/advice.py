@@ -25,7 +25,7 @@ _BY_TOKEN = (
     "give an inventory (-i) with the nodes in the group pve_nodes, or set api_host, api_user and an API token"
     " (PROXMOX_HOST, PROXMOX_USER, PROXMOX_TOKEN_ID, PROXMOX_TOKEN_SECRET)."
 )
-_MAY_BE_SECRET = re.compile(r"pass|secret|token|key|url|vault|proof|fields|cluster|fence")
+_PLAIN_OF_PLAYBOOKS = ("auto", "disk", "guest", "guests", "node", "nodes", "pinned", "report", "storage", "target")
 _PLAIN = ("pve_api_host", "pve_api_user", "pve_hosts", "ansible_user", "ansible_become")
 _PLAIN_SSH = re.compile(r"(\s*(-C|-o\s*Control\w+=\S+))*\s*")
 
@@ -98,8 +98,8 @@ def run_with(words: Sequence[str]) -> str:
     playbooks = list(context.CLIARGS.get("args", ()))
     typed = typed_names(context.CLIARGS.get("extra_vars", ())).difference(_PLAIN)
     is_ours = all(playbook.startswith("pve.mobility.") for playbook in playbooks)
-    # Any variable of the user's own playbook may hold a secret.
-    may_show_secret = any(not is_ours or _MAY_BE_SECRET.search(name) for name in typed)
+    # Any variable of the user's own playbook or inventory may hold a secret.
+    may_show_secret = any(not is_ours or name not in _PLAIN_OF_PLAYBOOKS for name in typed)
     is_typed_command = Path(sys.argv[0]).name == "ansible-playbook" and "AWX_ISOLATED_DATA_DIR" not in os.environ
     if may_show_secret or not is_typed_command:
         return f"Add this to your command: {shlex.join(words)}"

@@ -127,8 +127,6 @@ def test_two_attempts_are_enough(site, inventory, playbook):
 
 def test_a_command_with_a_secret_is_not_repeated(site):
     words, _environment = group_with_other_hosts(site)
-    said = site.type(
-        ["ansible-playbook", *words, "pve.mobility.audit", "-e", json.dumps({"ansible_password": "hidden"})]
-    )
+    said = site.type(["ansible-playbook", *words, "pve.mobility.audit", "-e", json.dumps({"sudo_pw": "hidden"})])
     assert "Add this to your command: -e pve_api_host=pve1" in said
     assert "hidden" not in said
