@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Guesses from the names in an inventory which hosts are nodes. A guess may advise or refuse, but contacts no host."""
+"""Guesses from the names in an inventory which hosts are nodes. A guess may advise or refuse, but chooses no host."""
 
 from __future__ import annotations
 
@@ -30,6 +30,11 @@ def likely_nodes(groups: Groups) -> list[str]:
     """Return the hosts that look like nodes, the most likely first."""
     if declared := [host for name in NODE_GROUPS for host in groups.get(name, ())]:
         return list(dict.fromkeys(declared))
+    return guessed_nodes(groups)
+
+
+def guessed_nodes(groups: Groups) -> list[str]:
+    """Return the hosts whose names or groups suggest a node, the most likely first."""
     others = guests_of(groups).union(LOCALHOST)
     in_node_group: set[str] = set()
     for name, hosts in groups.items():

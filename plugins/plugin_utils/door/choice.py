@@ -94,7 +94,7 @@ class Seen(Protocol):
         """Compare a host with the cluster that the credential leads to."""
 
     def is_named_as_node(self, host: str) -> bool:
-        """Return whether the inventory or the cluster of the credential calls a host a node."""
+        """Return whether the inventory, the cluster of the API hosts or the host's answer suggests a node."""
 
     def controller_has(self, hosts: Sequence[str]) -> bool:
         """Return whether the controller is a node, and one of these hosts has an address of its cluster."""
@@ -104,6 +104,9 @@ class Seen(Protocol):
 
     def place_has_connection(self) -> bool:
         """Return whether the environment of the task's host has a credential or an API host."""
+
+    def place_repeats_shell(self) -> bool:
+        """Return whether the environment of the task's host has the shell's API host, as with ``SendEnv``."""
 
     def place_has_own_api(self) -> bool:
         """Return whether Ansible is root on the task's host, and that is a node with proxmoxer."""
@@ -164,7 +167,7 @@ def _as_root(said: Said, seen: Seen) -> Way:
         return Way(reason_to_use_host=ON_HOST)
     earlier = seen.earlier_hosts()
     own_place = CONTROLLER if said.is_local and said.place not in said.own_hosts else said.place
-    may_move = not said.asks_for_root and (said.is_local or said.place in said.own_hosts)
+    may_move = said.is_local or said.place in said.own_hosts
     if earlier and own_place not in earlier:
         may_move = False
     if may_move and said.runs_on_hosts and not said.is_local and seen.place_has_connection():
@@ -173,7 +176,7 @@ def _as_root(said: Said, seen: Seen) -> Way:
     is_the_node = own_place in earlier or hosts == (own_place,)
     # On the controller, the module would take PROXMOX_URL for its API host.
     has_api_host = bool(said.api_hosts) and (said.is_local or said.shell_variable != URL_VARIABLE)
-    if may_move and is_the_node and not has_api_host:
+    if may_move and is_the_node and not has_api_host and not said.asks_for_root:
         if said.can_use_pvesh and seen.kind_by_shell(own_place) is HostKind.NODE:
             return Way(reason_to_use_host=_NO_API_HOST)
         if said.runs_on_hosts and seen.place_has_own_api():
@@ -186,23 +189,19 @@ def _hosts_of_cluster(said: Said, seen: Seen) -> tuple[str, ...]:
     if said.hosts_at_api and not said.shell_variable:
         return said.hosts_at_api
     by_shell = said.hosts_at_api if said.shell_variable != URL_VARIABLE else ()
-    for host in said.own_hosts:
-        kind = seen.kind_by_shell(host)
-        # A silent host may be a node. It may also be a guest, if the shell names a cluster for it.
-        if kind is HostKind.NODE or (kind is HostKind.SILENT and (not by_shell or seen.is_named_as_node(host))):
-            return (host,)
-    if said.guest_nodes:
-        return said.guest_nodes
+    if of_play := _hosts_of_play(said, seen, shell_names_host=bool(by_shell)):
+        if not said.shell_variable and _are_silent(of_play, seen) and _is_controller_addressed(said, seen):
+            return (CONTROLLER,)
+        return of_play
     if by_shell:
         return by_shell
-    is_addressed = bool(said.api_hosts) and said.shell_variable != URL_VARIABLE
-    if is_addressed and said.is_local and seen.controller_answers_at(said.api_hosts):
+    if _is_controller_addressed(said, seen):
         return (CONTROLLER,)
     if said.api_host_is_empty and said.group:
         raise NoCluster("api_host is empty.")
     if said.group:
         # Ansible may run on one of these nodes, and have no SSH to any.
-        is_silent = all(seen.kind_by_shell(host) is HostKind.SILENT for host in said.group)
+        is_silent = _are_silent(said.group, seen)
         return (CONTROLLER,) if is_silent and said.is_local and seen.controller_has(said.group) else said.group
     if said.hosts_at_api:
         return said.hosts_at_api
@@ -219,6 +218,27 @@ def _hosts_of_cluster(said: Said, seen: Seen) -> tuple[str, ...]:
             " add -e pve_api_host=localhost."
         )
     return (CONTROLLER,)
+
+
+def _hosts_of_play(said: Said, seen: Seen, *, shell_names_host: bool) -> tuple[str, ...]:
+    """Return the node that the task is for, or that of its guest."""
+    for host in said.own_hosts:
+        kind = seen.kind_by_shell(host)
+        if kind is HostKind.NODE:
+            return (host,)
+        # A silent host may be a node. It may also be a guest, if the shell names a cluster for it.
+        if kind is HostKind.SILENT and (not shell_names_host or seen.is_named_as_node(host)):
+            return (host,)
+    return said.guest_nodes
+
+
+def _are_silent(hosts: Sequence[str], seen: Seen) -> bool:
+    return all(seen.kind_by_shell(host) is HostKind.SILENT for host in hosts)
+
+
+def _is_controller_addressed(said: Said, seen: Seen) -> bool:
+    is_addressed = bool(said.api_hosts) and said.shell_variable != URL_VARIABLE
+    return is_addressed and said.is_local and seen.controller_answers_at(said.api_hosts)
 
 
 # ------------------------------------------------ with a credential
@@ -281,6 +301,8 @@ def _reason_by_kind_of_host(said: Said, seen: Seen) -> str | None:
         return None
     kind = seen.kind_by_api(said.place)
     if kind is HostKind.FOREIGN and said.shell_variable:
+        if said.place in said.own_hosts and seen.place_has_connection() and not seen.place_repeats_shell():
+            return "its own environment has the connection"
         raise _overruled(said, said.place)
     if kind is HostKind.FOREIGN and not said.verifies_certificates:
         return "from the controller, api_host leads to another cluster than that of this node"

@@ -12,6 +12,7 @@ from typing import Any
 
 from ansible import constants as C
 from ansible import context
+from ansible.errors import AnsibleError
 from ansible.module_utils.parsing.convert_bool import boolean
 
 from ...module_utils.api.connection import CREDENTIALS, with_port
@@ -21,6 +22,8 @@ from ..delegation import address_of, logins_of
 from ..node_groups import guests_of, is_named_like_node, likely_nodes
 
 LOOPBACK = ("localhost", "127.0.0.1", "::1")
+_SSH_ARGUMENTS = ("ansible_ssh_args", "ansible_ssh_common_args", "ansible_ssh_extra_args")
+_MAY_JUMP = re.compile(r"(?i:proxy)|(^|\s)-[JF]")
 
 
 class Hosts:
@@ -58,6 +61,25 @@ class Hosts:
 
     def resolve(self, host: str) -> set[str]:
         return resolve(self.api_host(host))
+
+    def route(self, host: str) -> str:
+        """Return the jump host or forwarded port of SSH, as text. Equal addresses mean nothing on different routes."""
+        if host in LOOPBACK or host not in self.everybody:
+            return ""
+        with ignoring(AnsibleError):
+            login = logins_of(self._action, host)[0]
+            arguments = [str(login.get(name, "")) for name in _SSH_ARGUMENTS]
+            route = " ".join(filter(_MAY_JUMP.search, arguments))
+            if self.address(host) in LOOPBACK:
+                route += str(login.get("ansible_ssh_port") or login.get("ansible_port") or "")
+            return route
+        return f"unknown for {host}"
+
+    def is_same_machine(self, host: str, other: str) -> bool:
+        """Return whether two hosts have the same address, API port and route."""
+        ports = {self.api_host(name).rpartition(":")[2] for name in (host, other)}
+        share_address = not self.resolve(host).isdisjoint(self.resolve(other))
+        return share_address and len(ports) == 1 and self.route(host) == self.route(other)
 
     def named(self, name: str) -> list[str]:
         """Return the hosts with this name, or else with this name and a domain."""

@@ -119,20 +119,66 @@ class InventoryLogin:
         candidates = chosen if any(map(ask, chosen)) else said.group
         host = next(filter(ask, candidates), "")
         login = self._shells.answers.get(host)
-        if login is None:
-            raise self._error_of([*chosen, *candidates])
-        self._nodes = {host: login.node} | self._hosts_of_other_nodes(host, login)
-        if self._nodes.keys().isdisjoint(chosen):
-            error = self._error_of(chosen)
-            error.message += f" To work on {login.cluster_name} without it, set pve_api_host={host}."
-            raise error
-        self._require_one_cluster(host, login, candidates)
+        if login:
+            self._nodes = {host: login.node} | self._hosts_of_other_nodes(host, login)
+        if login is None or self._nodes.keys().isdisjoint(chosen):
+            host, login = self._find_by_address(chosen)
+        else:
+            self._require_one_cluster(host, login, candidates)
         is_named = chosen in (said.hosts_at_api, said.guest_nodes, *((host,) for host in said.own_hosts))
         if not is_named and not self._api_hosts:
             self._require_no_other_name(host, login)
-        if not said.asks_for_root:
+        if said.asks_for_root:
+            # The user may have typed root@pam as the owner of that token.
+            with_token = [name for name in self._nodes if "pve_api_token_id" in self._hosts.credentials(name)]
+            self._require_no_credentials(with_token)
+        else:
             self._require_no_credentials(list(self._nodes) if is_named or host == CONTROLLER else self._hosts.everybody)
         return host, login
+
+    def _find_by_address(self, chosen: Sequence[str]) -> tuple[str, NodeLogin]:
+        """Return another node whose cluster has the addresses of the chosen hosts, which have given no login."""
+        said = self._said
+        peers = [*said.group, *said.hosts_at_api]
+        if said.is_local:
+            peers.append(CONTROLLER)
+        remedy = ""
+        for peer in peers:
+            login = self._shells.ask(peer)
+            if login is None:
+                continue
+            self._nodes = {peer: login.node} | self._hosts_of_other_nodes(peer, login)
+            found = {host: self._node_at_address(host, peer, login) for host in chosen}
+            if all(found.values()):
+                self._nodes |= found
+                return peer, login
+            remedy = remedy or f"To work on {login.cluster_name} without it, add -e pve_api_host={peer}."
+        error = self._error_of(chosen)
+        others = [host for host in self._hosts.likely_nodes if host not in self._shells.answers]
+        if others and not remedy:
+            remedy = f"To work on the cluster of {others[0]} without it, add -e pve_api_host={others[0]}."
+        # The other errors end with their own remedy, which may be a command to paste.
+        if remedy and error in self._shells.errors.values():
+            error.message += f" {remedy}"
+        raise error
+
+    def _node_at_address(self, host: str, peer: str, login: NodeLogin) -> str:
+        """Return the node of the peer's cluster that has the address of a silent host. Empty if in doubt."""
+        hosts = self._hosts
+        if host not in self._shells.errors:
+            return ""
+        for other, node in self._nodes.items():
+            # Several machines can be behind one public address, so the name has to agree too.
+            if other != host and short_name(host) == node.lower() and hosts.is_same_machine(host, other):
+                return node
+        # Two clusters can use the same addresses in networks that the controller does not see.
+        sees_network = peer == CONTROLLER or not hosts.resolve(peer).isdisjoint(login.addresses)
+        if sees_network and hosts.route(host) == hosts.route(peer):
+            addresses = hosts.resolve(host)
+            for node, member in login.members.items():
+                if member.get("ip") in addresses:
+                    return node
+        return ""
 
     def _require_no_other_name(self, host: str, login: NodeLogin) -> None:
         """Refuse a cluster that only stands in for one that the user has tried to name."""
@@ -152,9 +198,11 @@ class InventoryLogin:
             if given := self._hosts.credentials(host):
                 is_token = "pve_api_token_id" in given or "pve_api_token_secret" in given
                 meant = host if host in self._nodes or is_token else next(iter(self._nodes))
+                # A user from the command line is set for every host and task.
+                name = "pve_api_token_id" if self._said.asks_for_root else given[0]
                 advice = work_through(meant, self._hosts)
                 raise Invalid(
-                    f"{given[0]} is set for {host}, but not for this task, which would work as root@pam. If it is"
+                    f"{name} is set for {host}, but not for this task, which would work as root@pam. If it is"
                     f" meant for all tasks, move it to group_vars/all.yml. The following is for the cluster of {meant}."
                     f" {advice}"
                 )
@@ -222,7 +270,8 @@ class InventoryLogin:
         if self._has_unknown_api_host:
             # A tunnel, or another cluster. Only its certificate can show which.
             return self._api_hosts
-        hosts = {node: name for name, node in self._nodes.items()}
+        # Of two hosts for one node, the one that has answered counts.
+        hosts = {node: name for name, node in reversed(self._nodes.items())}
         # A cluster behind forwarded ports has addresses that mean other machines here.
         is_forwarded = host not in LOOPBACK and self._hosts.address(host) in LOOPBACK
         # The shell may name a node of another cluster than the play does.

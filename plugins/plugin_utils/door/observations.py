@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import json
 import os
+import shlex
 from collections.abc import Mapping, Sequence
 from contextlib import closing
 from functools import cached_property
@@ -15,14 +16,14 @@ from typing import Any
 
 from ansible.errors import AnsibleError
 
-from ...module_utils.api.connection import from_options
-from ...module_utils.api.errors import Conflict, Invalid, MobilityError, NodeUnreachable
+from ...module_utils.api.connection import HOST_VARIABLES, from_options
+from ...module_utils.api.errors import Conflict, Invalid, MobilityError, NodeUnreachable, PermissionDenied
 from ...module_utils.api.session import Session
 from ...module_utils.api.transport import HAS_PROXMOXER
 from ...module_utils.common.ignoring import ignoring, log_ignored
 from ..action import Action
 from ..inventory_shell import InventoryShell
-from ..node_groups import NODE_GROUPS
+from ..node_groups import NODE_GROUPS, guessed_nodes
 from ..node_host import host_of
 from ..run_marks import read_note, write_note
 from .choice import CONTROLLER, HostKind, Said
@@ -59,12 +60,9 @@ class Observations:
         login = self._shells.ask(CONTROLLER)
         if login is None:
             return False
-        nodes = {node.lower() for node in login.members}
         for host in hosts:
-            addresses = self._hosts.resolve(host)
-            if not addresses.isdisjoint(login.addresses) or (not addresses and host.lower() in nodes):
-                return True
-            if self._shells.is_this_machine(host, login):
+            has_address = not self._hosts.resolve(host).isdisjoint(login.addresses)
+            if (has_address or self._shells.is_this_machine(host, login)) and not self._hosts.route(host):
                 return True
         return False
 
@@ -85,6 +83,13 @@ class Observations:
 
     def place_has_own_api(self) -> bool:
         return self._probes[1]
+
+    def place_repeats_shell(self) -> bool:
+        first_set = ""
+        for name in reversed(HOST_VARIABLES):
+            first_set = f"${{{name}-{first_set}}}"
+        of_shell = shlex.quote(os.environ[self._said.shell_variable])
+        return host_of(self._action).run_line(f'test "{first_set}" != {of_shell}').rc != 0
 
     @cached_property
     def _probes(self) -> tuple[bool, bool]:
@@ -130,6 +135,9 @@ class Observations:
     def is_named_as_node(self, host: str) -> bool:
         groups = self._hosts.groups
         if host in self._said.guest_nodes or any(host in groups.get(name, ()) for name in NODE_GROUPS):
+            return True
+        # Only a host with Proxmox VE denies a ticket.
+        if host in guessed_nodes(groups) or isinstance(self._shells.errors.get(host), PermissionDenied):
             return True
         return short_name(host) in map(str.lower, self._node_names())
 

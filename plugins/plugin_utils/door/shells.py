@@ -98,7 +98,7 @@ class Shells:
         addresses = self._hosts.resolve(host)
         if addresses:
             return login.members[login.node].get("ip") in addresses
-        return host.lower() == login.node.lower()
+        return self._hosts.address(host).lower() == login.node.lower()
 
     def _run(self, host: str, action: Action) -> NodeLogin | None:
         """Send the one command. The task's own host also shows whether the module could log in there."""

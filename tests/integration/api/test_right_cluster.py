@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests.helpers.harness import running_lab
-from tests.integration.api.site import Site
+from tests.integration.api.site import Site, ok, reads, refused
 
 SECRET = "11111111-2222-4333-8444-555555555555"
 TOKEN = "team@pve!ci"
@@ -141,3 +141,71 @@ def test_only_the_named_cluster_is_changed_and_only_by_the_named_user(sites, whe
     assert "Internal error" not in said
     if credential != "none":
         assert [site.asked for site in sites.values()] == [[], []]
+
+
+@pytest.fixture
+def silent(tmp_path):
+    """The variables of a host that SSH does not reach."""
+    ssh = tmp_path / "ssh"
+    ssh.write_text("#!/bin/sh\necho No route to host >&2\nexit 255\n")
+    ssh.chmod(0o755)
+    return {"ansible_ssh_executable": str(ssh)}
+
+
+def shell_with_token(site):
+    token = {"PROXMOX_TOKEN_ID": TOKEN, "PROXMOX_TOKEN_SECRET": SECRET}
+    return token | {"PROXMOX_HOST": site.lab.info["nodes"]["pve1"], "PROXMOX_CA_PATH": site.lab.info["ca"]}
+
+
+@pytest.mark.parametrize(("owner", "task"), [("prod", reads("prod")), ("staging", refused("node_unreachable"))])
+def test_the_silent_node_of_a_guest_is_recognized_by_its_address(sites, silent, owner, task):
+    prod = sites["prod"]
+    others = {"pve1": sites[owner].hosts["pve1"] | silent, "web": {"proxmox_vmid": 100, "proxmox_node": "pve1"}}
+    nodes = {"pve1.prod": prod.hosts["pve1"]}
+    ok(prod.play(task | {"delegate_to": "localhost"}, on="web", nodes=nodes, others=others))
+
+
+@pytest.mark.parametrize("on", ["pve1", "localhost"])
+@pytest.mark.parametrize(
+    ("variables", "is_prod"),
+    [
+        ({"ansible_host": "127.0.1.11"}, True),
+        ({"ansible_host": "127.0.1.11", "ansible_ssh_common_args": "-J staging"}, False),
+        ({"ansible_host": "no..address"}, False),
+    ],
+)
+def test_a_controller_stands_in_only_for_a_silent_node_of_its_cluster(sites, silent, on, variables, is_prod):
+    prod = sites["prod"]
+    node = {name: prod.hosts["pve1"][name] for name in ("ansible_python_interpreter", "pve_api_port")}
+    others = {"localhost": node | {"ansible_connection": "local"}}
+    task = reads("prod") | {"delegate_to": "localhost"}
+    said = prod.play(task, on=on, nodes={"pve1": silent | variables}, others=others)
+    assert (said.code == 0) == is_prod, said.text
+    assert is_prod or "-e pve_api_host=localhost" in said
+
+
+def test_the_shell_does_not_overrule_a_node_outside_the_group(sites, silent):
+    prod, node = sites["prod"], sites["staging"].hosts["pve1"]
+    task = refused("conflict") | {"delegate_to": "localhost"}
+    ok(prod.play(task, on="pve7", others={"pve7": node}, environment=shell_with_token(prod)))
+    shell = {"PROXMOX_HOST": prod.lab.info["nodes"]["pve1"]}
+    ok(prod.play(refused("node_unreachable"), on="pve7", others={"pve7": node | silent}, environment=shell))
+
+
+def test_a_node_keeps_its_own_token_while_the_shell_names_another_cluster(sites, tmp_path):
+    prod, node = sites["prod"], sites["staging"].hosts["pve1"]
+    own = " ".join(f"{name}='{value}'" for name, value in shell_with_token(sites["staging"]).items())
+    ssh = tmp_path / "ssh"
+    ssh.write_text(Path(node["ansible_ssh_executable"]).read_text().replace("export ", f"export {own} "))
+    ssh.chmod(0o755)
+    nodes = {"pve1": node | {"ansible_ssh_executable": str(ssh)}}
+    ok(prod.play(reads("staging"), on="pve1", nodes=nodes, environment=shell_with_token(prod)))
+
+
+def test_root_on_the_command_line_does_not_overrule_the_token_of_a_node(sites):
+    prod = sites["prod"]
+    nodes = {"pve1": prod.hosts["pve1"] | {"pve_api_token_id": "ci", "pve_api_token_secret": SECRET}}
+    prod.forget()
+    said = prod.run("pve.mobility.status", "-e", "pve_api_user=root@pam", nodes=nodes)
+    assert said.code and "pve_hosts=pve1" in said
+    assert prod.lab.requests() == []

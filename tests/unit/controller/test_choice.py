@@ -27,7 +27,7 @@ NODE = {"kind_by_shell": HostKind.NODE, "kind_by_api": HostKind.NODE, "place_has
 FOREIGN = NODE | {"kind_by_api": HostKind.FOREIGN}
 SILENT = {"kind_by_shell": HostKind.SILENT, "kind_by_api": HostKind.SILENT}
 FACTS = """earlier_hosts is_named_as_node controller_has controller_answers_at place_has_connection place_has_own_api
-    controller_lacks unwritable_file api_problem"""
+    place_repeats_shell controller_lacks unwritable_file api_problem"""
 
 
 def outcome(said, facts):
@@ -59,7 +59,12 @@ def outcome(said, facts):
         ({"group": ("pve1",)} | API, NODE | {"controller_answers_at": True}, ("localhost",)),
         ({"likely_nodes": ("pve1",)}, NODE | {"controller_has": True}, "host"),
         ({"group": ("pve1",), "hosts_at_api": ("b",), "shell_variable": "PROXMOX_URL"} | API, {}, ("pve1",)),
+        (ON_NODE | {"asks_for_root": True}, NODE | {"place_has_connection": True}, "host"),
+        ({"own_hosts": ("web",)} | API, SILENT | {"controller_answers_at": True}, ("localhost",)),
+        ({"guest_nodes": ("pve1",)} | API, SILENT | {"controller_answers_at": True}, ("localhost",)),
+        ({"own_hosts": ("pve1",)} | SHELL_API, SILENT | {"controller_answers_at": True}, ("pve1",)),
         # With one.
+        (ON_NODE | SHELL_TOKEN | SHELL_API, FOREIGN | {"place_has_connection": True}, "host"),
         (ON_NODE | TOKEN, NODE, "host"),
         (ON_NODE | SHELL_TOKEN | SHELL_API, NODE, "controller"),
         (ON_NODE | SHELL_TOKEN | SHELL_API, SILENT, "controller"),
@@ -89,6 +94,7 @@ def test_the_way(said, facts, way):
         (TOKEN | {"group": ("pve1",)}, NODE, NoApiHost),
         (ON_NODE | TOKEN | {"credential_problem": "No secret."}, NODE, PartialCredential),
         (ON_NODE | SHELL_TOKEN | SHELL_API, FOREIGN, Conflict),
+        (ON_NODE | TOKEN | SHELL_API, FOREIGN | {"place_has_connection": True, "place_repeats_shell": True}, Conflict),
     ],
 )
 def test_what_is_in_doubt_is_refused(said, facts, refusal):
