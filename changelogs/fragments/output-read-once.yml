@@ -5,3 +5,9 @@ bugfixes:
   - drain_node - the reports of a drain and of its return include what HA has migrated for maintenance mode.
   - drift, apply, export - a cluster file with more than 400,000 values or 50 levels, counting its aliases, is refused
     at once. It could exhaust the memory of the controller, or crash the task.
+  - drain, rolling_upgrade - a plan names the real cause that keeps a guest on its node, such as passthrough or short
+    memory, and no longer suggests ``mode=restart``, or an ``accept`` that would not let the guest migrate.
+  - drift - on a cluster without ZFS, no guest is listed as lacking a replication rule.
+minor_changes:
+  - drain, rolling_upgrade - a reason that does not fit beside its guest is printed below it, without the guest's name.
+  - rolling_upgrade - the summary begins with what needs action, and lists each shutdown once, with its reason.

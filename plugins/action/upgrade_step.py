@@ -24,6 +24,7 @@ from ..module_utils.execution.upgrade.steps import run_step
 from ..module_utils.surface import Call, Work
 from ..module_utils.work.owner import playbook_owner
 from ..plugin_utils.action import ROLES
+from ..plugin_utils.commands import homing_command
 from ..plugin_utils.inventory_action import InventoryAction
 from ..plugin_utils.node_host import host_of
 from ..plugin_utils.reports import page
@@ -53,7 +54,13 @@ class ActionModule(InventoryAction):
         return partial(self._step, variables=self._variables())
 
     def _step(self, call: Call, variables: dict[str, Any]) -> dict[str, Any]:
-        terminal = UpgradeTerminal(variables, call.report, call.check, with_commands=self.with_commands)
+        terminal = UpgradeTerminal(
+            variables,
+            call.report,
+            call.check,
+            with_commands=self.with_commands,
+            homing_command=partial(homing_command, self._loader),
+        )
         step = call.params["step"]
         if step == "look":
             self._require_files(variables)

@@ -65,7 +65,7 @@ compared:
   elements: dict
   sample: [{area: storages, subject: tank, state: drifted, wanted: sparse 1, found: sparse 0}]
 uncovered:
-  description: Guests that no replication rule covers, each with the nodes that have a replica of it.
+  description: Guests that no replication rule covers, each with the nodes that have a replica of it. Empty without ZFS.
   returned: success
   type: list
   elements: dict

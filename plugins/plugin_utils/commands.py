@@ -49,14 +49,9 @@ def with_run_arguments(value: Any, *, loader: Any, connection: Callable[[], Mapp
         return {key: complete(item) for key, item in value.items()}
     if isinstance(value, list):
         return [complete(item) for item in value]
-    # The files of an AWX job are gone when it ends.
-    if not isinstance(value, str) or _START not in value or "AWX_ISOLATED_DATA_DIR" in os.environ:
+    if not isinstance(value, str) or _START not in value or _is_awx_job():
         return value
-    given = load_extra_vars(loader)
-    given = given | uncut(context.CLIARGS.get("extra_vars", ()), given)
-    homing = shlex.join(["rolling_upgrade", *_variables(given, _repeated_for_homing(given)), "-e", "homing=end"])
-    value = value.replace(HOMING, _START + homing)
-    variables = {**given, **connection()}
+    variables = {**_extra_variables(loader), **connection()}
 
     def start(command: re.Match[str]) -> str:
         # An administrator runs api_access, and not the account that lacks privileges.
@@ -64,6 +59,25 @@ def with_run_arguments(value: Any, *, loader: Any, connection: Callable[[], Mapp
         return shlex.join(["ansible-playbook", *arguments, f"pve.mobility.{command[1]}"])
 
     return re.sub(rf"{re.escape(_START)}(\w*)", start, value)
+
+
+def homing_command(loader: Any) -> str:
+    """Return the command that brings the guests of this upgrade home, within the limits that the upgrade had."""
+    if _is_awx_job():
+        return HOMING
+    given = _extra_variables(loader)
+    limits = _variables(given, _repeated_for_homing(given))
+    return _START + shlex.join(["rolling_upgrade", *limits, "-e", "homing=end"])
+
+
+def _is_awx_job() -> bool:
+    """Return whether AWX runs this. Its arguments are not worth repeating: their files are gone when the job ends."""
+    return "AWX_ISOLATED_DATA_DIR" in os.environ
+
+
+def _extra_variables(loader: Any) -> dict[str, Any]:
+    given = load_extra_vars(loader)
+    return {**given, **uncut(context.CLIARGS.get("extra_vars", ()), given)}
 
 
 def _repeated_for_homing(given: Collection[str]) -> set[str]:

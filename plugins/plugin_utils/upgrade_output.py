@@ -37,6 +37,7 @@ class UpgradeTerminal:
     report: Report
     check: bool
     with_commands: Callable[[Any], Any]
+    homing_command: Callable[[], str]
 
     def require_somebody_to_ask(self) -> None:
         """:raises Invalid: the plan would have to be confirmed, and nobody could answer."""
@@ -65,21 +66,24 @@ class UpgradeTerminal:
 
     def show_report(self, journal: Mapping[str, Any]) -> dict[str, Any]:
         """Print and write the report of a run, and return its summary."""
-        report = of_journal(journal)
+        report = of_journal(journal, self.homing_command())
         self.report.say("")
+        self.report.say(f"{report['title']}: {report['headline']}")
+        if journal["paused"]:
+            self.report.say(journal["paused"])
         # The failed task has printed why the upgrade has stopped.
-        for text in work_report.lines(report | {"answer": report["headline"], "left": []}, guests=report["good"]):
-            self.report.say(text)
+        for text in work_report.action_lines(report, guests=report["good"]):
+            self.report.say(text, "yellow")
         for text in report["outstanding"]:
             self.report.say(f"  Not in effect: {text}", "yellow")
         for text in (*journal.get("owed", ()), *journal.get("differences", ()), *journal.get("removed", ())):
             self.report.say(f"  {text}", "yellow")
         if report["thin_space"]:
             self.report.say(f"  {report['thin_space']['text']}")
+        for text in work_report.done_lines(report, guests=report["good"]):
+            self.report.say(text)
         for text in report["balance"]:
             self.report.say(f"  {text}")
-        if journal["paused"]:
-            self.report.say(journal["paused"])
         for text in report["canary"]:
             self.report.say(text)
         self._write(report, journal["plan"])

@@ -15,17 +15,13 @@ from ..model.moves.move import MoveFacts
 from ..model.state import ClusterState
 from .finding import Finding, Kind, Severity
 
-MEMORY = Kind("memory", Severity.BLOCK, "choose another target, or first migrate or shut down other guests there")
-HEADROOM = Kind(
-    "memory-headroom", Severity.WARN, "choose another target, or adjust the threshold memory_headroom to your cluster"
-)
+MEMORY = Kind.of_target("memory", Severity.BLOCK, "first migrate or shut down other guests there")
+HEADROOM = Kind.of_target("memory-headroom", Severity.WARN, "adjust the threshold memory_headroom to your cluster")
 TOO_BIG = Kind("memory-too-big", Severity.BLOCK, "choose a bigger node, or give the VM less memory")
 TOO_MANY = Kind("cpu-too-many", Severity.BLOCK, "choose a bigger node, or give the VM fewer cores")
-CPUS = Kind(
-    "cpu-headroom", Severity.WARN, "choose another target, or adjust the threshold cpu_overcommit to your cluster"
-)
+CPUS = Kind.of_target("cpu-headroom", Severity.WARN, "adjust the threshold cpu_overcommit to your cluster")
 
-BUSY = Kind("cpu-busy", Severity.WARN, "choose another target, or wait until it has less to do")
+BUSY = Kind.of_target("cpu-busy", Severity.WARN, "wait until it has less to do")
 
 _BUSY_GUEST = 0.5
 """The threads that a guest keeps busy from which it would notice a saturated node."""
@@ -42,14 +38,17 @@ def check_memory(move: MoveFacts) -> Iterator[Finding]:
         memory = move.config.memory
     if guest.type == "qemu" and memory > target.maxmem:
         consequence = "" if move.live else ", so it would not start there"
-        yield TOO_BIG.found(
+        too_big = TOO_BIG.found(
             f"{guest.label} has {format_size(memory)} of memory, but {target.name} has only"
             f" {format_size(target.maxmem)}{consequence}",
             severity=None if move.needs_qemu else Severity.WARN,
             node=target.name,
             needs=memory,
             has=target.maxmem,
-        ).unsure(f"{target.name} may have swap")
+        )
+        # PCI passthrough locks all memory of a VM, so none of it can be swapped.
+        is_locked = move.config is not None and any(device.kind == "hostpci" for device in move.config.devices)
+        yield too_big if is_locked else too_big.unsure(f"{target.name} may have swap")
         return
     need, present = _load_to_move(move), move.load_of_target
     if not need.memory:

@@ -14,14 +14,22 @@ from .cpu_models import PASSES_THROUGH, lost_features, required_cpu_flags
 from .finding import Finding, Kind, Severity
 
 ARCH = Kind("cpu-arch", Severity.BLOCK, "choose a target with the same CPU architecture")
-VENDOR = Kind("cpu-vendor", Severity.BLOCK, "use a restart migration (mode=restart)")
-FLAGS = Kind(
+VENDOR = Kind(
+    "cpu-vendor",
+    Severity.BLOCK,
+    "use a restart migration (mode=restart)",
+    plan_remedy="shut it down first, or keep it on nodes with one CPU vendor",
+)
+FLAGS = Kind.of_target(
     "cpu-flags",
     Severity.BLOCK,
-    "choose another target, or give the VM a CPU type that every node supports and restart it",
+    "give the VM a CPU type that every node supports and restart it",
 )
 HOST = Kind(
-    "cpu-host", Severity.BLOCK, "use a restart migration (mode=restart), or give it a CPU type that every node supports"
+    "cpu-host",
+    Severity.BLOCK,
+    "use a restart migration (mode=restart), or give it a CPU type that every node supports",
+    plan_remedy="give it a CPU type that every node supports and restart it",
 )
 CUSTOM = Kind(
     "cpu-custom", Severity.WARN, "check that the target has the flags of the CPU type, or migrate the VM offline"

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any
 
-from ..common.codec import serialize
+from ..common.codec import UNSAVED, serialize
 
 
 class Severity(enum.Enum):
@@ -42,6 +42,9 @@ class Finding:
     """One result of a check. ``id`` is stable: playbooks use it to accept findings.
 
     ``message`` says what and where, ``remedy`` how to fix it, ``evidence`` holds the values that it is based on.
+
+    :ivar plan_remedy: the remedy where a plan chooses target and mode, without ``offer``; empty if it is ``remedy``.
+    :ivar offer: the sentence of ``remedy`` that says how to accept an unproven finding.
     """
 
     id: str
@@ -52,6 +55,8 @@ class Finding:
     node: str | None = None
     storage: str | None = None
     evidence: Mapping[str, Any] = field(default_factory=dict)
+    plan_remedy: str = field(default="", compare=False, metadata=UNSAVED)
+    offer: str = field(default="", compare=False, metadata=UNSAVED)
 
     @property
     def with_remedy(self) -> str:
@@ -69,7 +74,18 @@ class Finding:
         if self.severity is not Severity.BLOCK:
             return self
         offer = f"This is unsure, because {doubt}: to take the risk, set accept={accept or self.id}"
-        return replace(self, remedy=f"{self.remedy}. {offer}")
+        return replace(self, remedy=f"{self.remedy}. {offer}", plan_remedy=self.plan_remedy or self.remedy, offer=offer)
+
+    def with_other_remedy(self, remedy: str) -> Finding:
+        """Return the finding with a remedy that replaces its own, also in a plan."""
+        return replace(self, remedy=remedy, plan_remedy="", offer="")
+
+    def in_plan(self, *, with_offer: bool = True) -> Finding:
+        """Return the finding with the remedy for a drain or an upgrade, whose user chooses neither target nor mode."""
+        remedy = self.plan_remedy or self.remedy
+        if self.offer and with_offer:
+            remedy = f"{remedy}. {self.offer}"
+        return self.with_other_remedy(remedy)
 
     def as_dict(self) -> dict[str, Any]:
         """Return the finding as it appears in module results."""
@@ -84,17 +100,25 @@ class Kind:
 
     :ivar severity: the usual severity of such findings.
     :ivar remedy: the usual remedy; empty if it depends on each finding.
+    :ivar plan_remedy: what replaces the usual remedy where a plan chooses target and mode.
     """
 
     id: str
     severity: Severity
     remedy: str = ""
+    plan_remedy: str = ""
+
+    @classmethod
+    def of_target(cls, id: str, severity: Severity, fix: str) -> Kind:
+        """Return a kind of finding that another target avoids, and that ``fix`` removes on this one."""
+        return cls(id, severity, f"choose another target, or {fix}", plan_remedy=fix)
 
     def found(
         self,
         message: str,
         remedy: str | None = None,
         *,
+        plan_remedy: str = "",
         severity: Severity | None = None,
         guest: int | None = None,
         node: str | None = None,
@@ -102,11 +126,14 @@ class Kind:
         **evidence: Any,
     ) -> Finding:
         """Return a finding of this kind, with its usual remedy and severity unless others are given."""
+        if not remedy:
+            remedy, plan_remedy = self.remedy, self.plan_remedy
         return Finding(
             self.id,
             severity=severity or self.severity,
             message=message,
-            remedy=remedy or self.remedy,
+            remedy=remedy,
+            plan_remedy=plan_remedy,
             guest=guest,
             node=node,
             storage=storage,

@@ -30,7 +30,12 @@ RECOVERING = Kind("ha-recovering", Severity.BLOCK, "wait until the guest is star
 NO_QUORUM = Kind("ha-no-quorum", Severity.BLOCK, "bring enough nodes back online for a majority")
 NODE_STATE = Kind("ha-node-state", Severity.BLOCK)
 BUSY = Kind("ha-busy", Severity.WARN, "wait until the HA manager has finished")
-RULE = Kind("ha-rule", Severity.BLOCK, "choose another target, migrate the other resource first, or change the rule")
+RULE = Kind(
+    "ha-rule",
+    Severity.BLOCK,
+    "choose another target, migrate the other resource first, or change the rule",
+    plan_remedy="migrate the other resource first, or change the rule",
+)
 NODE_AFFINITY = Kind("ha-node-affinity", Severity.BLOCK)
 PREFERRED = Kind("ha-preferred-node", Severity.WARN)
 PARTNERS = Kind("ha-partners", Severity.INFO, "nothing to do, but check that the target has room for all of them")
@@ -91,6 +96,7 @@ def check_ha_manager_state(move: MoveFacts) -> Iterator[Finding]:
         yield NODE_STATE.found(
             f"{move.target.name} is in state {target_state} in the HA manager, which drops requests to such nodes",
             f"check that pve-ha-lrm is running on {move.target.name}, or choose another target",
+            plan_remedy=f"check that pve-ha-lrm is running on {move.target.name}",
             node=move.target.name,
             state=target_state,
         )
@@ -254,6 +260,7 @@ def _check_node_affinity(move: MoveFacts, rule: HaRule) -> Iterator[Finding]:
         yield NODE_AFFINITY.found(
             f"HA {kind} {rule.id} {effect}, so the HA manager would bring it back from {target}{when}",
             f"choose another target, or change the {kind}",
+            plan_remedy=f"change the {kind}",
             severity=Severity.WARN if is_at_rest else None,
             node=target,
             rule=rule.id,

@@ -5,7 +5,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import replace
 
 from ..model.moves.shutdown import GuestShutdown, Occasion
 from ..model.verdicts.lifelines import gateway_address
@@ -69,7 +68,7 @@ def with_all_consents(findings: Iterable[Finding]) -> list[Finding]:
     present = {found.id for found in findings if found.id in CONSENTS and found.severity is Severity.BLOCK}
     accept = ",".join(name for name in CONSENTS if name in present)
     return [
-        replace(found, remedy=f"{found.evidence['way']}. To take the risk, set accept={accept}")
+        found.with_other_remedy(f"{found.evidence['way']}. To take the risk, set accept={accept}")
         if found.id in present and found.severity is Severity.BLOCK
         else found
         for found in findings

@@ -13,11 +13,11 @@ from ..model.state import ClusterState
 from .finding import Finding, Kind, Severity
 from .scope import Scope
 
-OFFLINE = Kind("node-offline", Severity.BLOCK, "choose another target, or bring the node back")
+OFFLINE = Kind.of_target("node-offline", Severity.BLOCK, "bring the node back")
 SOURCE_OFFLINE = Kind("source-offline", Severity.BLOCK)
 MAINTENANCE = Kind("node-maintenance", Severity.BLOCK)
-CORDONED = Kind("node-cordoned", Severity.BLOCK, "choose another target, or finish that work (see pve.mobility.status)")
-STOPPING = Kind("node-shutting-down", Severity.BLOCK, "choose another target, or wait until the node is back")
+CORDONED = Kind.of_target("node-cordoned", Severity.BLOCK, "finish that work (see pve.mobility.status)")
+STOPPING = Kind.of_target("node-shutting-down", Severity.BLOCK, "wait until the node is back")
 STOP_ALL = "stopall"
 """The type of the task of a node that shuts down. The node stays online while this task waits for its guests."""
 UNREPORTED = "restart pvestatd there (systemctl restart pvestatd), because the node runs but does not report its state"
@@ -45,6 +45,7 @@ def check_target_node(move: MoveFacts) -> Iterator[Finding]:
         yield OFFLINE.found(
             f"{unread.part} of {node.name} could not be read ({unread.why.rstrip('.')})",
             f"choose another target, or {unread.remedy}",
+            plan_remedy=unread.remedy,
             node=node.name,
             status=node.status,
         )

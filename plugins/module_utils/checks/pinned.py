@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Mapping, Sequence
 
 from ..common.quantity import format_short_clauses
@@ -32,6 +33,21 @@ def chosen_to_stay(guest: Guest, *, with_partners: bool) -> Finding:
     return block(STAY, f"stay selects {guest.label}, and an HA rule keeps them together", "add it to stay")
 
 
+def by_weight(guest: Guest, blocking: Iterable[Finding]) -> list[Finding]:
+    """Sort what blocks a guest: first what is on its own node, which no target avoids, and what is certain."""
+    return sorted(blocking, key=lambda found: (found.node != guest.node, bool(found.offer)))
+
+
+def as_reason(guest: Guest, message: str) -> str:
+    """Return a finding's message for a place where the guest is already named."""
+    if not guest.name or guest.label not in message:
+        # A bare number could also be a size.
+        return message
+    label = rf"\b{re.escape(guest.label)}(?![\w-]|\.\w)"
+    message = re.sub(rf" of {label}", "", message)
+    return re.sub(rf"(?:(?:the )?(?:guest|template|controller) )?{label}", "it", message)
+
+
 def pinned_finding(
     guest: Guest, blocking: Mapping[str, Sequence[Finding]], severity: Severity | None = None
 ) -> Finding:
@@ -40,7 +56,7 @@ def pinned_finding(
     :param blocking: the findings that block it by node, at least one per node, the closest node first.
     """
     everywhere = set.intersection(*({item.id for item in found} for found in blocking.values()))
-    nearest = next(iter(blocking.values()))
+    nearest = by_weight(guest, next(iter(blocking.values())))
     # What blocks the move to every node has to be fixed in any case.
     reasons = [item for item in nearest if item.id in everywhere][:1]
     if not reasons:
@@ -48,10 +64,11 @@ def pinned_finding(
         for found in blocking.values():
             firsts.setdefault(found[0].id, found[0])
         reasons = list(firsts.values())
-    why = format_short_clauses([item.message for item in reasons])
+    why = format_short_clauses([as_reason(guest, item.message) for item in reasons])
     return PINNED.found(
         f"{guest.label} cannot leave {guest.node}: {why}",
         reasons[0].remedy,
+        plan_remedy=reasons[0].in_plan().remedy,
         severity=severity,
         guest=guest.vmid,
         node=guest.node,

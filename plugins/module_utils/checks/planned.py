@@ -5,14 +5,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import replace
 
 from .finding import Finding
 from .ha import PREFERRED
 
 
 def plan_warnings(findings: Iterable[Finding], *, going_home: bool = False) -> Iterator[Finding]:
-    """Yield the findings that the reader of a plan can act on, without the advice to choose a target.
+    """Yield the findings that the reader of a plan can act on, each with its remedy for a plan.
 
     The plan itself deals with the nodes that HA prefers, and with memory that is assigned but not in use.
 
@@ -22,6 +21,4 @@ def plan_warnings(findings: Iterable[Finding], *, going_home: bool = False) -> I
         if going_home and item.evidence.get("missing_on_return") and not item.evidence["missing"]:
             continue
         if item.id != PREFERRED.id and not item.evidence.get("only_assigned"):
-            remedy = item.remedy.removeprefix("choose another target, or ").removesuffix(", or choose another target")
-            remedy = remedy.replace("(mode=restart)", "(pve.mobility.migrate with mode=restart)")
-            yield replace(item, remedy=remedy)
+            yield item.in_plan()

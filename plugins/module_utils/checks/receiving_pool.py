@@ -15,8 +15,18 @@ from ..model.zfs.zfs_space import SpaceNeed
 from .finding import Finding, Kind, Severity
 from .thin_pools import judge_metadata
 
-HEADROOM = Kind("space-headroom", Severity.WARN, "free space on the target, or choose another one")
-UNHEALTHY = Kind("target-pool-health", Severity.WARN, "repair the pool first (zpool status), or choose another target")
+HEADROOM = Kind(
+    "space-headroom",
+    Severity.WARN,
+    "free space on the target, or choose another one",
+    plan_remedy="free space on the target",
+)
+UNHEALTHY = Kind(
+    "target-pool-health",
+    Severity.WARN,
+    "repair the pool first (zpool status), or choose another target",
+    plan_remedy="repair the pool first (zpool status)",
+)
 DEFAULT_HEADROOM = Thresholds().storage_headroom
 
 

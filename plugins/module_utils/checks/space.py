@@ -23,7 +23,10 @@ from .receiving_pool import judge_pool, thin_pool_of, usable_bytes
 from .thin_pools import refusing_unproven_copy
 
 SPACE = Kind(
-    "space", Severity.BLOCK, "free space on the target, map the storage to another one, or choose another target"
+    "space",
+    Severity.BLOCK,
+    "free space on the target, map the storage to another one, or choose another target",
+    plan_remedy="free space on the target, or map the storage to another one",
 )
 SPACE_UNSURE = Kind(
     "space-unsure",

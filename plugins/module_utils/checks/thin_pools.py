@@ -48,6 +48,7 @@ def refusing_unproven_copy(shortage: Finding) -> Finding:
         severity=Severity.BLOCK,
         message=f"{shortage.message}, and a full pool halts its other VMs",
         remedy="free space on the target, or choose another one",
+        plan_remedy="free space on the target",
     )
     return blocking.unsure("the disks may hold less data")
 

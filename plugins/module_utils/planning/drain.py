@@ -209,7 +209,7 @@ def _why_guest_stays(placing: TargetSearch, held: HeldGuest) -> list[Finding]:
     first = reasons[nearest.name][0]
     if first.id == NO_MEMORY:
         # To accept the finding would not be enough.
-        return [replace(item, remedy=first.remedy) if item.id == MEMORY.id else item for item in judged.findings]
+        return [item.with_other_remedy(first.remedy) if item.id == MEMORY.id else item for item in judged.findings]
     return list(judged.findings)
 
 
@@ -218,8 +218,9 @@ def stay_of(held: HeldGuest, step: int, policy: Policy, cause: Finding | None = 
 
     :param cause: a better reason, if known.
     """
-    reason, guest = cause or held.why.first, held.guest
-    why, remedy = reason.message, reason.remedy
+    guest = held.guest
+    reason = held.why.shortage or cause or held.why.first
+    why, remedy = reason.message, reason.in_plan(with_offer=held.why.may_be_accepted).remedy
     ids, fault = held.why.ids, held.why.fault
     if _is_at_rest(guest):
         fate = Fate.STAYS
@@ -234,7 +235,7 @@ def stay_of(held: HeldGuest, step: int, policy: Policy, cause: Finding | None = 
         found = (item for reasons in held.why.reasons.values() for item in reasons if item.id == locks.LOCKED.id)
         remedy = next((item.remedy for item in found), locks.lock_remedy(guest, guest.lock))
     elif fault is not None and policy.pinned is Pinned.AUTO and is_running(guest):
-        fate, why, remedy = Fate.HOLDS, fault.message, fault.remedy
+        fate, why, remedy = Fate.HOLDS, fault.message, fault.in_plan().remedy
         ids = (*ids, CLUSTER_FAULT)
     else:
         fate = Fate.STOP if is_running(guest) else Fate.STAYS

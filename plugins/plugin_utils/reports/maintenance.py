@@ -24,6 +24,8 @@ from . import page
 _ORDER = ("drain", "upgrade", "reboot", "checks", "home")
 """Of what is done to a node."""
 MADE = {"moved", "there", "maintenance"}
+_FAILED = "Failed"
+_SHUT_DOWN = "Shut down"
 _DRAINS = {
     "drained": ("Drain of {}", "{} is not empty", "{} is empty"),
     "restored": ("Guests started again on {}", "Not all guests run on {} again", "All guests run on {} again"),
@@ -152,16 +154,15 @@ def write_drain(path: str, result: Mapping[str, Any]) -> None:
     good = result.get("empty") if state == "drained" else not result.get("failed")
     good = good and not (state == "returned" and result.get("left"))
     node = {"name": name, "state": "done" if good else "failed", "why": "" if good else result.get("msg") or ""}
-    title, *answers = (text.format(name) for text in _DRAINS.get(state, _DRAINS["drained"]))
+    title, failure, success = (text.format(name) for text in _DRAINS.get(state, _DRAINS["drained"]))
     if state == "drained" and result.get("empty", False) is None:
-        answers[0] = f"It is unknown whether {name} is empty"
+        failure = f"It is unknown whether {name} is empty"
     facts = drained(result)
     if state in ("returned", "abandoned"):
         # They are on other nodes.
         facts["left"] = [{**row, "node": ""} for row in facts["left"]]
     report = of_nodes(title, [node | facts], isos=result.get("isos") or ())
-    for number, text in enumerate(answers):
-        report["answer"] = report["answer"].replace(f"{number} of 1 node done", text)
+    report["answer"] = answer(report, success if good else failure)
     write(path, report, cluster=result["cluster"])
 
 
@@ -311,9 +312,9 @@ def _guests(moves: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:
     return [found[vmid] for vmid in sorted(found)]
 
 
-def figures(report: Mapping[str, Any]) -> str:
+def figures(report: Mapping[str, Any], outcome: str = "") -> str:
     """Return what was done, and which guests were down for it."""
-    totals, text = report["totals"], headline(report)
+    totals, text = report["totals"], headline(report, outcome)
     for key, words in (("shut_down", "Shut down"), ("restarted", "Restart migration")):
         text += f" {words}: {format_short_list(report[key], 8)}." if report[key] else ""
     if throttled := _throttled_sentence(report):
@@ -326,10 +327,13 @@ def figures(report: Mapping[str, Any]) -> str:
     return text
 
 
-def headline(report: Mapping[str, Any]) -> str:
-    """Return what was done, such as ``3 of 3 nodes done in 20 min: 9 migrations, 12 GiB, 3 reboots.``"""
+def headline(report: Mapping[str, Any], outcome: str = "") -> str:
+    """Return what was done, such as ``3 of 3 nodes done in 20 min: 9 migrations, 12 GiB, 3 reboots.``
+
+    :param outcome: words such as ``pve1 is empty``, in place of the count of nodes.
+    """
     totals = report["totals"]
-    done = f"{totals['done']} of {format_count(totals['nodes'], 'node')} done"
+    done = outcome or f"{totals['done']} of {format_count(totals['nodes'], 'node')} done"
     if report["nodes"] and not totals["nodes"]:
         done = "Only guests migrated"
     moves = f"{format_count(totals['moves'], 'migration')}, {size(totals['bytes'])}"
@@ -351,28 +355,54 @@ def _throttled_sentence(report: Mapping[str, Any]) -> str:
     return f"Throttled: {format_short_list(throttled, 8)}." if throttled else ""
 
 
-def answer(report: Mapping[str, Any]) -> str:
-    """Return the figures and the failures."""
-    wrong = [f"{row['name']}: {row['why']}" for row in report["nodes"] if row["state"] == "failed" and row["why"]]
-    return f"{figures(report)} {' '.join(item.rstrip('.') + '.' for item in wrong)}".rstrip()
+def answer(report: Mapping[str, Any], outcome: str = "") -> str:
+    """Return the figures and the failures. ``outcome`` is that of :func:`headline`."""
+    return " ".join([figures(report, outcome), *_failures(report)])
 
 
-def lines(report: Mapping[str, Any], *, guests: bool = True) -> list[str]:
-    """For the terminal: the totals, the nodes, the downtime, and the ``guests`` that failed or stayed."""
-    found = [f"{report['title']}: {report['answer']}", *summary_lines(report)]
-    found += [f"  {item['node']} is skipped: {item['why']}" for item in report["left"]]
-    found += [f"  {text}" for text in [_throttled_sentence(report)] if text]
+def _failures(report: Facts) -> list[str]:
+    failed = (row for row in report["nodes"] if row["state"] == "failed" and row["why"])
+    return [f"{row['name']}: {row['why'].rstrip('.')}." for row in failed]
+
+
+def lines(report: Facts) -> list[str]:
+    """For the terminal: the totals, what needs action, and what was done."""
+    first = " ".join([f"{report['title']}:", headline(report), *_failures(report)])
+    skipped = [f"  {item['node']} is skipped: {item['why']}" for item in report["left"]]
+    return [first, *action_lines(report), *skipped, *done_lines(report)]
+
+
+def action_lines(report: Facts, *, guests: bool = True) -> list[str]:
+    """Return what the reader has to deal with. :param guests: whether that includes those that failed or are off."""
+    found = []
+    if guests:
+        rest = dict(_rest(report))
+        found += _guest_lines(_FAILED, rest.get(_FAILED, []))
+        found += _guest_lines(_SHUT_DOWN, [row for row in rest.get(_SHUT_DOWN, []) if row["state"] == "stopped"])
     for row in report["nodes"]:
-        if row["kept_files"]:
-            found.append(
-                f"  {row['name']} keeps your version of {format_short_list(row['kept_files'])}; the package has a new"
-                " one"
-            )
-    for item in report["isos"]:
-        found.append(f"  Ejected: {label_of(item)}: {item['volid']} ({item['drive']}), {item['outcome']}")
-    for title, rows in _rest(report) if guests else ():
-        found += [f"  {title}: {label_of(row)} on {row['node']}: {row['why']}" for row in rows[:20]]
+        if files := format_short_list(row["kept_files"]):
+            found.append(f"  {row['name']} keeps your version of {files}; the package has a new one")
+    return found + [_iso_line(item) for item in report["isos"] if item["state"] != "inserted"]
+
+
+def done_lines(report: Facts, *, guests: bool = True) -> list[str]:
+    """Return the nodes, the downtime, and notes. :param guests: whether to list those that stayed or were retried."""
+    found = list(summary_lines(report))
+    if throttled := _throttled_sentence(report):
+        found.append(f"  {throttled}")
+    found += [_iso_line(item) for item in report["isos"] if item["state"] == "inserted"]
+    for title, rows in _rest(report):
+        if guests and title not in (_FAILED, _SHUT_DOWN):
+            found += _guest_lines(title, rows)
     return found
+
+
+def _guest_lines(title: str, rows: Sequence[Facts]) -> list[str]:
+    return [f"  {title}: {label_of(row)} on {row['node']}: {row['why']}" for row in rows[:20]]
+
+
+def _iso_line(item: Facts) -> str:
+    return f"  Ejected: {label_of(item)}: {item['volid']} ({item['drive']}), {item['outcome']}"
 
 
 def _rest(report: Mapping[str, Any]) -> list[tuple[str, list[dict[str, Any]]]]:
@@ -400,5 +430,5 @@ def _rest(report: Mapping[str, Any]) -> list[tuple[str, list[dict[str, Any]]]]:
         for item in row["misses"]
         if item["vmid"] not in {other["vmid"] for other in failed}
     ]
-    kinds = (("Failed", failed), ("Failed at first", missed), ("Stayed", stayed), ("Shut down", stopped))
+    kinds = ((_FAILED, failed), ("Failed at first", missed), ("Stayed", stayed), (_SHUT_DOWN, stopped))
     return [(title, rows) for title, rows in kinds if rows]

@@ -15,7 +15,7 @@ from ..terminal.plan import versions
 from .maintenance import figures, headline, left_by, of_nodes
 
 
-def _balance(journal: Mapping[str, Any]) -> list[str]:
+def _balance(journal: Mapping[str, Any], homing_command: str) -> list[str]:
     """Return sentences about the load of the nodes, and how to bring guests home."""
     load = ", ".join(f"{name} {percent} %" for name, percent in journal.get("load", {}).items())
     found = [f"Memory in use: {load}."] if load else []
@@ -23,7 +23,7 @@ def _balance(journal: Mapping[str, Any]) -> list[str]:
         when = "To migrate guests back at the end"
         if journal["finished"]:
             when = "To migrate guests back within 7 days, after upgrading any node that has updates by then"
-        found.append(f"{format_count(away, 'guest')} changed nodes. {when}: {HOMING}")
+        found.append(f"{format_count(away, 'guest')} changed nodes. {when}: {homing_command}")
     return found
 
 
@@ -32,7 +32,7 @@ def _failed(journal: Mapping[str, Any]) -> str:
     return f"Failed {journal['failed']}." if journal.get("failed") else "Failed."
 
 
-def of_journal(journal: Mapping[str, Any]) -> dict[str, Any]:
+def of_journal(journal: Mapping[str, Any], homing_command: str = HOMING) -> dict[str, Any]:
     """Return the report. ``headline`` is the first sentence of its ``answer``."""
     plan = journal["plan"]
     rows = [row for row in journal["nodes"].values() if "state" in row]
@@ -58,7 +58,7 @@ def of_journal(journal: Mapping[str, Any]) -> dict[str, Any]:
         "thin_space": thin_space if thin_space.get("text") else {},
         "outstanding": outstanding,
         "load": journal.get("load", {}),
-        "balance": _balance(journal),
+        "balance": _balance(journal, homing_command),
         "canary": list(journal.get("canary", ())),
         "target_version": target,
         "headline": failed + headline(report),

@@ -12,6 +12,7 @@ from itertools import zip_longest
 
 _WITHOUT_TERMINAL = 140
 _NARROWEST = 60
+_SHORT_REASON = 20
 WIDTH = max(_NARROWEST, shutil.get_terminal_size((_WITHOUT_TERMINAL, 40)).columns)
 """The columns of the terminal. Ansible's main process loads this file; its workers have no terminal to ask."""
 
@@ -55,6 +56,31 @@ def table(rows: Sequence[Sequence[str]], width: int) -> Iterator[list[str]]:
     widths = fitted([max(map(len, column)) for column in columns], width - 1, list(map(_longest_word, columns)))
     for cells in zip(*columns, strict=True):
         yield [f" {line}" for line in table_row(cells, widths)]
+
+
+def table_with_reasons(rows: Sequence[Sequence[str]], width: int) -> Iterator[list[str]]:
+    """Yield the lines of each row of a table of guests. A row ends with what happens, and why.
+
+    What does not fit beside the other cells gets the whole width below them. A long reason is only given once.
+    """
+    fronts = list(table([row[:-2] for row in rows], width))
+    start = 2 + max(len(line) for lines in fronts for line in lines)
+    first_with: dict[str, str] = {}
+    for lines, (guest, *_cells, what, why) in zip(fronts, rows, strict=True):
+        first = first_with.setdefault(why, guest)
+        if first != guest and len(why) > _SHORT_REASON:
+            why = f"as for {first.split()[0]}"
+        whole = f"{what}: {why}" if why else what
+        if start + len(whole) <= width:
+            beside, below = whole, ""
+        elif start + len(what) <= width:
+            beside, below = what, why
+        else:
+            beside, below = "", whole
+        lines[0] = f"{lines[0]:<{start}}{beside}".rstrip()
+        if below:
+            lines.extend(fit(f"      {below}", width))
+        yield lines
 
 
 def _longest_word(cells: Sequence[str]) -> int:

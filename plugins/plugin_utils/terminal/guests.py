@@ -9,15 +9,15 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from ...module_utils.common.grouped import group_by_key
 from ...module_utils.common.quantity import format_count
-from .columns import table
+from .columns import table_with_reasons
 from .progress import size
-from .ways import Row, downtime_of, guest_label, rounded, way_of
+from .ways import Row, downtime_of, guest_label, mode_of, rounded
 
 ROWS_WITH_DOWNTIME = 100
 ROWS = 30
 """The most rows, unless more guests have downtime. The others are counted, and are in the result and the report."""
-_HEADS = ("Guest", "Downtime", "Nodes", "Data", "How")
-_UNTIL_RETURN = "until its node is back"
+_HEADS = ("Guest", "Downtime", "Nodes", "Data", "How", "")
+_UNTIL_RETURN = "until restored"
 
 
 def guest_lines(
@@ -32,15 +32,14 @@ def guest_lines(
     guests.sort(key=lambda own: (not any(map(_is_shutdown, own)), -sum(map(downtime_of, own))))
     down = sum(map(_goes_down, guests))
     shown = guests[: max(ROWS, min(down, ROWS_WITH_DOWNTIME))]
-    explained: dict[str, str] = {}
-    rows = [_HEADS, *(_cells(own, explained) for own in shown)]
+    rows = [_HEADS, *map(_cells, shown)]
     if len(guests) > len(shown):
-        rows.append((f"… and {len(guests) - len(shown)} more", "", "", "", ""))
+        rows.append((f"… and {len(guests) - len(shown)} more", "", "", "", "", ""))
     if with_total and len(guests) > 1:
-        rows.append((format_count(len(guests), "guest"), _timed_downtime(events), "", _data(events), "in total"))
+        rows.append((format_count(len(guests), "guest"), _timed_downtime(events), "", _data(events), "in total", ""))
     yield "", None
     colours = {number: "yellow" for number, own in enumerate(shown, 1) if _goes_down(own)}
-    for number, lines in enumerate(table(rows, width)):
+    for number, lines in enumerate(table_with_reasons(rows, width)):
         yield from ((line, colours.get(number)) for line in lines)
 
 
@@ -52,20 +51,17 @@ def _goes_down(events: Sequence[Row]) -> bool:
     return any(_is_shutdown(event) or event["mode"] == "restart" for event in events)
 
 
-def _cells(events: Sequence[Row], explained: dict[str, str]) -> tuple[str, ...]:
+def _cells(events: Sequence[Row]) -> tuple[str, ...]:
     is_open_ended = any(_is_shutdown(event) and not downtime_of(event) for event in events)
     downtime = _UNTIL_RETURN if is_open_ended else _timed_downtime(events)
-    ways = Counter(_how(_with_reason_once(event, explained)) for event in events)
+    ways = Counter(map(_how, events))
     how = "; ".join(way if count == 1 else f"{count} × {way}" for way, count in ways.items())
-    return guest_label(events[0]), downtime, _nodes(events), _data(events), how
+    reasons = dict.fromkeys(filter(None, map(_why, events)))
+    return guest_label(events[0]), downtime, _nodes(events), _data(events), how, "; ".join(reasons)
 
 
-def _with_reason_once(event: Row, explained: dict[str, str]) -> Row:
-    """Refer to an earlier row if the reason only differs in the guest. ``explained`` collects the first of each."""
-    key = "why" if _is_shutdown(event) else "why_restart"
-    label, reason = guest_label(event), event.get(key, "")
-    first = explained.setdefault(reason.replace(label, ""), label) if label in reason else label
-    return event if first == label else {**event, key: f"as for {first}"}
+def _why(event: Row) -> str:
+    return str(event["why"] if _is_shutdown(event) else event.get("why_restart", ""))
 
 
 def _timed_downtime(events: Iterable[Row]) -> str:
@@ -90,7 +86,7 @@ def _nodes(events: Iterable[Row]) -> str:
 
 def _how(event: Row) -> str:
     if _is_shutdown(event):
-        return f"shutdown: {event['why']}"
+        return "shutdown"
     details = []
     if event["how"] == "maintenance":
         details.append("by maintenance mode")
@@ -100,4 +96,4 @@ def _how(event: Row) -> str:
         details.append("by HA")
     if event["replica"]:
         details.append("to its replica")
-    return way_of(event, *details)
+    return mode_of(event, *details)

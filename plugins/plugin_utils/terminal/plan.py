@@ -249,10 +249,12 @@ def _step_cells(row: Mapping[str, Any]) -> tuple[str, ...]:
 
 def _stays(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
     holding = [stay for stay in plan["stays"] if stay["fate"] == "holds"]
-    for stay in holding[:ROWS]:
-        colour = "yellow" if len(untold(plan, [stay])) == len(plan["problems"]) else "red"
+    for alike in group_by_key(((stay["node"], stay["why"], stay["remedy"]), stay) for stay in holding[:ROWS]).values():
+        stay, guests = alike[0], ", ".join(map(guest_label, alike))
+        verb = singular_or_plural(alike, "blocks", "block")
+        colour = "yellow" if len(untold(plan, alike)) == len(plan["problems"]) else "red"
         remedy = f"; {stay['remedy']}" if stay["remedy"] else ""
-        yield f"  {guest_label(stay)}  blocks {stay['node']}: {stay['why']}{remedy}", colour
+        yield f"  {guests}  {verb} {stay['node']}: {stay['why']}{remedy}", colour
     if len(holding) > ROWS:
         yield f"  … and {len(holding) - ROWS} more guests that cannot migrate", "yellow"
     onboot = [stay for stay in plan["stays"] if ONBOOT in stay["findings"]][:ROWS]

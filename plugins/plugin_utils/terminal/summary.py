@@ -8,20 +8,26 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from ...module_utils.common.quantity import format_count, format_duration
-from .columns import WIDTH, is_unbroken, table
+from ...module_utils.work.report import label_of
+from .columns import WIDTH, is_unbroken, table, table_with_reasons
 from .guests import ROWS_WITH_DOWNTIME
 
+_PLUS_BOOT = "+ boot"
 _PHASES = ("drain", "upgrade", "reboot", "checks", "home")
 _NODE_HEADS = ("Node", "Result", "Version", "Packages", "Migrations", *(phase.capitalize() for phase in _PHASES))
 
 
 def summary_lines(report: Mapping[str, Any]) -> Iterator[str]:
-    tables = (_node_rows(report), [("Guest", "Downtime", "How"), *_guest_rows(report)])
-    for rows in tables:
-        if len(rows) > 1:
-            yield ""
-            for lines in table(rows, WIDTH):
-                yield from lines
+    if report["nodes"]:
+        yield ""
+        for lines in table(_node_rows(report), WIDTH):
+            yield from lines
+    if guests := list(_guest_rows(report)):
+        yield ""
+        for lines in table_with_reasons([("Guest", "Downtime", "How", ""), *guests], WIDTH):
+            yield from lines
+        if report["boot_not_seen"]:
+            yield f"  {_PLUS_BOOT}: the end of its boot could not be seen, and is not counted."
 
 
 def _node_rows(report: Mapping[str, Any]) -> list[tuple[str, ...]]:
@@ -48,13 +54,19 @@ def _node_cells(row: Mapping[str, Any]) -> tuple[str, ...]:
 
 
 def _guest_rows(report: Mapping[str, Any]) -> Iterator[tuple[str, ...]]:
+    """Yield a row for each guest that was down and runs again, the longest downtime first."""
     ways = {"shutdown": set(report["shut_down"]), "restart migration": set(report["restarted"])}
-    ways["not counting its boot, which could not be seen"] = set(report["boot_not_seen"])
-    guests = report["downtime"]
-    for row in guests[:ROWS_WITH_DOWNTIME]:
-        how = ", ".join(words for words, labels in ways.items() if row["guest"] in labels)
-        yield row["guest"], format_duration(row["seconds"]) if row["seconds"] else "unknown", how
+    shutdowns = (guest for node in report["nodes"] for guest in node["stopped"])
+    reasons = {label_of(guest): guest["why"] for guest in shutdowns if guest["state"] != "stopped"}
+    seconds = {row["guest"]: row["seconds"] for row in report["downtime"]}
+    guests = list(dict.fromkeys([*seconds, *reasons]))
+    for label in guests[:ROWS_WITH_DOWNTIME]:
+        downtime = format_duration(seconds[label]) if seconds.get(label) else "unknown"
+        if label in report["boot_not_seen"]:
+            downtime += f" {_PLUS_BOOT}"
+        how = ", ".join(words for words, labels in ways.items() if label in labels)
+        yield label, downtime, how, reasons.get(label, "")
     if len(guests) > ROWS_WITH_DOWNTIME:
-        yield f"… and {len(guests) - ROWS_WITH_DOWNTIME} more", "", ""
-    if len(guests) > 1:
-        yield format_count(len(guests), "guest"), format_duration(report["totals"]["downtime_s"]), "in total"
+        yield f"… and {len(guests) - ROWS_WITH_DOWNTIME} more", "", "", ""
+    if len(seconds) > 1:
+        yield format_count(len(guests), "guest"), format_duration(report["totals"]["downtime_s"]), "in total", ""

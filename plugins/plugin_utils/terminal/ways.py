@@ -24,10 +24,15 @@ def steps_of(move: Row) -> list[str]:
 
 
 def way_of(move: Row, *details: str) -> str:
+    """Return how a guest migrates, and why if it is a VM that restarts."""
+    why = f": {move['why_restart']}" if move.get("why_restart") else ""
+    return mode_of(move, *details) + why
+
+
+def mode_of(move: Row, *details: str) -> str:
     """Return how a guest migrates, such as ``live, tank → zfs2 (the same pool)`` or ``restart migration``."""
     mode = {"online": "live", "restart": "restart migration", "offline": "offline"}[move["mode"]]
-    why = f": {move['why_restart']}" if move.get("why_restart") else ""
-    return ", ".join([mode, *steps_of(move), *details]) + why
+    return ", ".join([mode, *steps_of(move), *details])
 
 
 def is_noteworthy(move: Row) -> bool:

@@ -24,8 +24,9 @@ def printed(monkeypatch):
 
 
 @pytest.mark.parametrize(("more", "asks"), [({"targets": "pve3"}, False), ({"restart_only": True}, True)])
-def test_homing_asks_first_if_it_lacks_a_limit_of_the_run(printed, more, asks):
-    assert ("auto=" not in printed(commands.HOMING, {"auto": True, **more})) is asks
+def test_homing_asks_first_if_it_lacks_a_limit_of_the_run(monkeypatch, more, asks):
+    monkeypatch.setattr(commands, "load_extra_vars", lambda _loader: {"auto": True, **more})
+    assert ("auto=" not in commands.homing_command(None)) is asks
 
 
 def test_the_account_of_a_file_that_is_left_out_is_not_replaced_by_root(printed):

@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import Any
 
 from ...api.errors import Blocked, MobilityError, TaskFailed
-from ...checks.finding import block
+from ...checks.finding import Finding, block
 from ...checks.pinned import STAYING_IS_SHORTER
 from ...checks.placement import describe_broken, describe_violation
 from ...checks.protection import report_unprotected
@@ -386,7 +386,7 @@ def _drain(
     policy = replace(
         request.policy,
         to=to,
-        homebound=dict.fromkeys(kept, _AS_PLANNED),
+        homebound={vmid: _planned_reason(run, vmid) for vmid in kept},
         absences=absences,
         returning=progress.choices.homing is not Homing.NEVER,
         upgrading=True,
@@ -444,3 +444,11 @@ def _note_drain_result(run: UpgradeRun, names: Sequence[str], result: Mapping[st
             rows[node if node in rows else names[0]].append(row)
         for name in names:
             run.note(name, **{key: rows[name]})
+
+
+def _planned_reason(run: UpgradeRun, vmid: int) -> Finding:
+    """Return why the plan keeps a guest on its node. A controller that has taken the work over may lack that plan."""
+    for stay in run.journal["plan"].get("stays", ()):
+        if stay["guest"] == vmid and stay["fate"] == Fate.STOP.value:
+            return block(STAYING_IS_SHORTER, stay["why"], stay["remedy"])
+    return _AS_PLANNED

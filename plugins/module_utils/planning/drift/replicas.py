@@ -18,7 +18,7 @@ from ...model.verdicts.replica import Replica
 from ..replication.ha_rules import HaJudgement, plan_replica_ha_rules
 from ..replication.policy import PolicyRule
 from ..replication.replica_set import Settings
-from .found import DRIFTED, MAINTENANCE, NO_NAMES, OK, REPLICAS, UNKNOWN, FoundCluster, Item, comparison_item
+from .found import DRIFTED, MAINTENANCE, NO_NAMES, OK, REPLICAS, STORAGES, UNKNOWN, FoundCluster, Item, comparison_item
 
 Rules = Mapping[int, "PolicyRule | None"]
 """The replication rule of each guest, by VMID; None if the rule depends on names that are unknown."""
@@ -206,7 +206,12 @@ def _describe_job(job: ReplicationJob) -> str:
 
 
 def guests_without_rule(found: FoundCluster, rules: Rules) -> list[dict[str, object]]:
-    """Return the guests that no rule covers, each with the nodes that have a replica of it."""
+    """Return the guests that no rule covers, each with the nodes that have a replica of it.
+
+    Without a ZFS storage, no guest could have a rule.
+    """
+    if not found.zfs and STORAGES not in found.hidden:
+        return []
     return [
         {"vmid": guest.vmid, "name": guest.name, "node": guest.node, "replicas": sorted(found.state.replicas_of(guest))}
         for guest in found.state.guests

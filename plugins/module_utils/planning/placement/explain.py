@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from functools import cache
 
 from ...checks.finding import Finding, block
-from ...checks.pinned import NO_TARGET
+from ...checks.pinned import NO_TARGET, by_weight
 from ...common.quantity import format_size
 from ...model.cluster.resources import Guest, Node
 from .capacity import NO_MEMORY, NO_STORAGE, Ledger, ResourceNeed
@@ -36,6 +36,7 @@ class TargetRefusals:
     :ivar near: the nodes that hold replicas. The reasons against these nodes matter most.
     :ivar alone: whether the cluster has no other node at all.
     :ivar fault: a fault of the cluster without which some node would take the guests.
+    :ivar shortage: the room that a milder way to migrate lacks, if ``reasons`` only has objections to a harsher one.
     """
 
     unit: tuple[Guest, ...]
@@ -43,6 +44,7 @@ class TargetRefusals:
     reasons: dict[str, tuple[Finding, ...]] = field(default_factory=dict)
     alone: bool = False
     fault: Finding | None = None
+    shortage: Finding | None = None
 
     @property
     def room(self) -> bool:
@@ -65,7 +67,10 @@ class TargetRefusals:
         """The sorted IDs of all reasons."""
         if self.alone:
             return (ONLY_NODE,)
-        return tuple(sorted({reason.id for found in self.reasons.values() for reason in found}))
+        ids = {reason.id for found in self.reasons.values() for reason in found}
+        if self.shortage is not None:
+            ids.add(self.shortage.id)
+        return tuple(sorted(ids))
 
     @property
     def ranked(self) -> dict[str, tuple[Finding, ...]]:
@@ -76,13 +81,25 @@ class TargetRefusals:
     def first(self) -> Finding:
         """Return the cause on the best target."""
         for found in self.ranked.values():
-            return found[0]
+            return by_weight(self.unit[0], found)[0]
         return NO_TARGET.found("no other node is online and takes guests")
+
+    @property
+    def lack_of_room(self) -> Finding | None:
+        """The reason against the closest node that only lacks room."""
+        return next((found[0] for node, found in self.ranked.items() if self.lacks_only_room(node)), None)
+
+    @property
+    def may_be_accepted(self) -> bool:
+        """Whether some node has only unproven findings against it, so that ``accept`` could help."""
+        return any(all(reason.offer for reason in found) for found in self.reasons.values())
 
     def most_common_cause(self, causes: Iterable[Finding]) -> Finding | None:
         """Return the cause that excludes the most nodes."""
-        seen = [reason.id for found in self.reasons.values() for reason in found]
-        return max(causes, key=lambda cause: seen.count(cause.id), default=None)
+        by_node = [{reason.id for reason in found} for found in self.reasons.values()]
+        return max(
+            by_weight(self.unit[0], causes), key=lambda cause: sum(cause.id in ids for ids in by_node), default=None
+        )
 
     def _closeness(self, item: tuple[str, tuple[Finding, ...]]) -> tuple[bool, bool, int, int, str]:
         """Return the sort key that puts the node first that comes closest to taking the guest."""

@@ -39,7 +39,7 @@ def check_networks_of_plan(
             for found in check_peers(state, guest, target, others, affinity.unit(guest.vmid)):
                 way = "set homing=each" if stopping.issuperset(found.evidence["peers"]) else _STAY
                 remedy = f"{way}, or {found.remedy}" if found.severity is Severity.BLOCK else found.remedy
-                yield replace(found, node=move.target, remedy=remedy)
+                yield replace(found.with_other_remedy(remedy), node=move.target)
 
 
 def _certain_target(state: ClusterState, affinity: Affinity, move: Move) -> str:

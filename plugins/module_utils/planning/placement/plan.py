@@ -16,6 +16,7 @@ from dataclasses import dataclass, field
 from itertools import groupby
 from typing import Any
 
+from ...checks.pinned import as_reason
 from ...common.codec import UNSAVED, Malformed, deserialize, serialize
 from ...common.errors import Invalid
 from ...model.cluster.resources import Guest
@@ -197,6 +198,7 @@ class Stay:
     @classmethod
     def of(cls, guest: Guest, step: int, why: str) -> Stay:
         """Return the entry for a guest that may stay on its node."""
+        why = as_reason(guest, why)
         return cls(step=step, guest=guest.vmid, name=guest.name, node=guest.node, fate=Fate.STAYS, why=why)
 
     @property

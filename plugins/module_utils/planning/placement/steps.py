@@ -11,6 +11,7 @@ from dataclasses import dataclass, replace
 from itertools import chain
 
 from ...checks.ha import PREFERRED
+from ...checks.pinned import as_reason, by_weight
 from ...checks.planned import plan_warnings
 from ...checks.restarts import HA_LIMIT
 from ...common.grouped import group_by_key
@@ -225,7 +226,7 @@ def schedule_moves(
             discs=facts.discs,
             storage_map=storage_map,
             same_pool=bool(storage_map) and all(is_same_pool(storage(a), storage(b)) for a, b in storage_map.items()),
-            why_restart=item.not_live[0].message if item.not_live else "",
+            why_restart=as_reason(guest, by_weight(guest, item.not_live)[0].message) if item.not_live else "",
             outage=outage,
             downtime=outage + times.beyond_move_s if times else 0.0,
             assumed=times.assumed if times else (),

@@ -280,6 +280,7 @@ class TargetSearch:
     def _place_by_least_means(self, unit: tuple[Guest, ...]) -> TargetRefusals | None:
         """Place the guests in the first way that works. Return None, or what is in the way of the last one."""
         hindrance = None
+        shortage = None
         for means in self._allowed_means(unit):
             self.means |= {guest.vmid: means for guest in unit}
             hindrance = self._place_on_best_node(unit)
@@ -288,6 +289,10 @@ class TargetSearch:
                 self.lacks_room |= hindrance is not None
             if hindrance is None:
                 break
+            if hindrance.room:
+                shortage = hindrance.lack_of_room
+            else:
+                hindrance.shortage = shortage
         return hindrance
 
     def _allowed_means(self, unit: tuple[Guest, ...]) -> list[Means]:

@@ -47,7 +47,7 @@ def reason_to_stay(item: PlacedGuest, policy: Policy, rates: Rates, beside: Sequ
     if facts.mode is not Mode.RESTART or not absence_s:
         return None
     if facts.restarts_vm and not policy.is_visitor(guest):
-        cause = next(iter(item.not_live), _NOT_LIVE)
+        cause = next(iter(item.not_live), _NOT_LIVE).in_plan()
         return block(STAYING_IS_SHORTER, f"{cause.message}, and max_down lets it reboot with its node", cause.remedy)
     if is_lifeline(facts.state, guest):
         if not policy.plain_reboot:

@@ -200,7 +200,7 @@ class ReturnOrder:
         if objection := self._objection(guest, unit, target):
             return objection
         if blocking := self._judge(guest, unit, target).judged.blocking:
-            return blocking[0].with_remedy
+            return blocking[0].in_plan().with_remedy
         if rivals := self.rivals(guest, target):
             return f"a negative affinity rule separates it from {rivals[0].label}, which stays on {target}"
         return ""

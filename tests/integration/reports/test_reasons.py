@@ -1,0 +1,60 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A plan and its summary give each guest's real cause once, and only remedies that can work."""
+
+from unittest.mock import Mock
+
+import pytest
+
+from ansible_collections.pve.mobility.plugins.plugin_utils.upgrade_output import UpgradeTerminal
+from tests.helpers.by_token import fails, succeeds
+from tests.helpers.client import Lab
+from tests.integration.placement.full_clusters import NAS_ONLY, cluster, upgrade, vm
+
+GPU = {"hostpci0": "0000:41:00.0"}
+
+
+def test_short_memory_is_the_cause_if_only_a_restart_has_another_objection():
+    storages = NAS_ONLY | {"local": {"type": "dir", "path": "/var/lib/vz", "content": "snippets"}}
+    guests = {100: vm(40, cicustom="user=local:snippets/init.yaml", cloudinit="nas"), 200: vm(40, node="pve2")}
+    nodes = {"pve1": {"memory": "64G"}, "pve2": {"memory": "64G"}}
+    snippet = {"storage": "local", "node": "pve1", "volume": "snippets/init.yaml", "size": "1K"}
+    lab = Lab.from_dict({"nodes": nodes, "storages": storages, "guests": guests, "volumes": [snippet]})
+    [left] = succeeds(lab, "drain", node="pve1", pinned="auto", check=True)["left"]
+    assert left["findings"] == ["no-memory", "snippet-local"]
+    assert "of memory available" in left["why"]
+
+
+@pytest.mark.parametrize("managed", [False, True])
+def test_a_vm_with_a_gpu_is_not_offered_a_node_that_is_too_small(managed):
+    lab = cluster({100: vm(100, ha=managed, **GPU)}, nodes={"pve1": {"memory": "256G"}, "pve2": {}, "pve3": {}})
+    [stay] = upgrade(lab, check=True).planned.stays
+    assert "hostpci0" in stay.why and "accept=" not in stay.remedy
+    assert "accept=memory-too-big" not in str(fails(lab, "migrate", guest=100, target="pve2"))
+
+
+@pytest.mark.parametrize("cpu", ["n100", "epyc-7543"])
+def test_only_migrate_suggests_its_option_mode(cpu):
+    nodes = {"pve1": {"cpu": "epyc-9354"}, "pve2": {"cpu": cpu}, "pve3": {"cpu": cpu}}
+    lab = cluster({100: vm(1, name="db", cpu="host"), 101: vm(1, name="db2", cpu="host")}, nodes=nodes)
+    job = upgrade(lab, check=True)
+    assert "100 db, 101 db2  block pve1: it is running" in job.text
+    assert "mode=" not in job.text + job.error and "accept=cpu-" in job.text
+    assert "mode=restart" in str(fails(lab, "migrate", guest=100, target="pve2"))
+
+
+def test_a_summary_has_what_needs_action_first_and_each_shutdown_once():
+    storages = NAS_ONLY | {"tank": {"type": "zfspool", "pool": "tank", "content": "rootdir"}}
+    guests = {100: vm(1, name="gpu", **GPU), 200: {"node": "pve1", "type": "ct", "name": "files", "disk": "tank:300G"}}
+    job = upgrade(cluster(guests, storages, link_speed="1Gbit"), pinned="auto")
+    job.text = ""
+    UpgradeTerminal({"reports": []}, job, False, Mock(), str).show_report(job.result["journal"] | {"owed": ["Do it."]})
+    assert job.text.splitlines()[2] == "  Do it."
+    for words in ("100 gpu", "hostpci0", "200 files", "would cause a downtime"):
+        assert job.text.count(words) == 1, job.text
+
+
+def test_drift_misses_no_replication_without_zfs():
+    lab = cluster({100: vm(1)})
+    wanted = succeeds(lab, "export_info")["variables"]
+    assert succeeds(lab, "drift_info", wanted=wanted)["uncovered"] == []
