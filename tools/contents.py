@@ -14,14 +14,21 @@ from tools.area import CHECKOUT
 
 INTERNAL = "Internal - "
 """Begins the short description of a module that only the playbooks and roles call."""
+CORE_MODULES = ("migrate", "move_disk", "replication_job", "preflight")
+CORE_ROLES = ("rolling_upgrade", "zfs_storage", "migration_network")
 _SECTION = re.compile(r"(?<=<!-- Written by python -m tools\.contents -->\n).*?(?=<!-- end -->)", re.DOTALL)
 
 
 def pages() -> dict[Path, str]:
     """Return the text that each file must have."""
-    modules = [row for row in _modules() if not row[2].startswith(INTERNAL)]
+    modules = {row[0]: row for row in _modules() if not row[2].startswith(INTERNAL)}
+    roles = {row[0]: row for row in _roles()}
     internal = [(name, file, what.removeprefix(INTERNAL)) for name, file, what in _modules() if INTERNAL in what]
-    lines = ["", *_table("Playbook", _playbooks()), *_table("Role", _roles()), *_table("Module", modules)]
+    lines = ["", "## The core", ""]
+    lines += _table("Module", [modules.pop(name) for name in CORE_MODULES])
+    lines += _table("Role", [roles.pop(name) for name in CORE_ROLES])
+    lines += ["## Everything else", ""]
+    lines += [*_table("Playbook", _playbooks()), *_table("Role", roles.values()), *_table("Module", modules.values())]
     lines += ["Only the playbooks and roles call these modules.", "", *_table("Internal module", internal)]
     return {
         file: _SECTION.sub("\n".join(rows).replace("\\", r"\\") + "\n", file.read_text(encoding="utf-8"))
@@ -32,13 +39,18 @@ def pages() -> dict[Path, str]:
 def _manual() -> Iterator[str]:
     yield from ("", "| | Pages |", "|---|---|")
     for section in yaml.safe_load((CHECKOUT / "docs/docsite/extra-docs.yml").read_bytes())["sections"]:
-        links = []
-        for name in section["toctree"]:
-            file = f"docs/docsite/rst/{name}.rst"
-            title = (CHECKOUT / file).read_text(encoding="utf-8").partition("\n==")[0].splitlines()[-1]
-            links.append(f"[{title}]({file})")
+        links = map(_link, section["toctree"])
         yield f"| {section['title']} | {' · '.join(links)} |"
     yield ""
+
+
+def _link(entry: str | dict[str, str]) -> str:
+    """Return the link to a page, with the title that it has in the navigation."""
+    if isinstance(entry, dict):
+        return f"[{entry['title']}](docs/docsite/rst/{entry['ref']}.rst)"
+    file = f"docs/docsite/rst/{entry}.rst"
+    title = (CHECKOUT / file).read_text(encoding="utf-8").partition("\n==")[0].splitlines()[-1]
+    return f"[{title}]({file})"
 
 
 def _table(kind: str, rows: Iterable[tuple[str, Path, str]]) -> Iterator[str]:

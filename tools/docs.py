@@ -90,14 +90,15 @@ def without_galaxy(page: str) -> str:
 def _start_page(index: str) -> str:
     """Replace the description by our own start, and give the navigation the titles of the sections."""
     head, _title, rest = index.replace("Pve.Mobility", "pve.mobility").partition("Collection version")
-    before, first, sections = rest.partition("Start here\n")
+    before, first, sections = rest.partition("Core modules and roles\n")
     start = (SITE / "start.rst").read_text(encoding="utf-8")
     done: list[str] = []
     title = ""
     for line in "".join((head, start, first, sections, *before.partition("Changelog\n")[1:])).splitlines():
         if re.fullmatch(r"([=~-])\1{3,}", line):
             title = {"Role Index": "Roles"}.get(done[-1], done[-1])
-        done.append(line)
+        # antsibull-docs escapes the titles in a toctree, which Sphinx prints as they are.
+        done.append(line.replace("\\_", "_") if " <docsite/" in line else line)
         if line.strip().startswith(":maxdepth:") and title:
             done.append(line.replace(":maxdepth: 1", f":caption: {title}"))
     # The navigation shows the names of modules and roles without their descriptions.

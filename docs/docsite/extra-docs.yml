@@ -3,26 +3,31 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 
 sections:
-  - title: Start here
+  - title: Core modules and roles
+    toctree:
+      - {ref: first_migration, title: "migrate: live migration"}
+      - {ref: disks, title: "move_disk: storage migration"}
+      - {ref: replication, title: "replication_job: ZFS replication"}
+      - {ref: preflight, title: "preflight"}
+      - {ref: rolling_upgrade, title: "rolling_upgrade"}
+      - {ref: standards, title: "zfs_storage"}
+      - {ref: migration_network, title: "migration_network"}
+  - title: First steps
     toctree:
       - install
       - first_audit
-      - first_migration
       - first_drain
       - movable
-  - title: Migrate
+  - title: Migrate from elsewhere
     toctree:
-      - disks
       - between_clusters
       - moving_from_vmware
-  - title: Upgrade
+  - title: Rehearse and resume
     toctree:
-      - rolling_upgrade
       - rehearsal
       - work_in_progress
-  - title: Replicate and recover
+  - title: Disaster recovery
     toctree:
-      - replication
       - offsite_copies
       - failover_drills
       - recovery
@@ -30,7 +35,6 @@ sections:
     toctree:
       - as_code
       - placement
-      - standards
       - inventory
       - automation
   - title: Reference

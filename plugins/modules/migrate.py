@@ -89,13 +89,14 @@ options:
     default: true
   migration_type:
     description:
-      - Whether to encrypt the traffic. Overrides the datacenter's setting and requires V(root@pam) with a password.
+      - Whether to encrypt the traffic. Overrides the datacenter's setting.
+      - Requires a login as V(root@pam), with its password or through the inventory. No API token may set it.
     type: str
     choices: [secure, insecure]
   migration_network:
     description:
-      - Network for the traffic, in CIDR notation. Overrides the datacenter's setting and requires V(root@pam) with a
-        password.
+      - Network for the traffic, in CIDR notation. Overrides the datacenter's setting.
+      - Requires a login as V(root@pam), with its password or through the inventory. No API token may set it.
     type: str
   wait:
     description:

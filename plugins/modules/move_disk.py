@@ -14,7 +14,8 @@ description:
   - Makes sure that disks of a guest are on a storage and, for VMs, in a format. Disks that are already there are left
     alone. The others are moved one after the other, because Proxmox VE locks the configuration of a guest while it
     copies.
-  - VMs may be running. Containers must be stopped; O(allow_stop) shuts them down and starts them again.
+  - VMs may be running, except to move a TPM state, a cloud-init drive that is not a file, and some EFI disks and disks
+    with io_uring. Containers must be stopped. O(allow_stop) shuts such guests down and starts them again.
   - If the storage of a disk and O(storage) are two IDs of the same pool, export, volume group or directory, nothing is
     copied. Only the ID in the configuration changes. For that, VMs must be stopped too. If the two differ in how they
     store new volumes, for example in C(data-pool) or C(blocksize), the disk is copied. If one disk cannot get the new

@@ -109,7 +109,8 @@ def test_each_kind_of_failure_is_explained() -> None:
 
 def test_the_site_lists_each_page() -> None:
     sections = yaml.safe_load((SITE / "extra-docs.yml").read_text(encoding="utf-8"))["sections"]
-    listed = [page for section in sections for page in section["toctree"]]
+    entries = [entry for section in sections for entry in section["toctree"]]
+    listed = [entry["ref"] if isinstance(entry, dict) else entry for entry in entries]
     assert sorted(listed) == [page.stem for page in PAGES]
 
 

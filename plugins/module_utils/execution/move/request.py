@@ -173,8 +173,8 @@ def from_options(options: Mapping[str, Any], connection: Connection) -> MoveRequ
         if options.get(name) is not None and not connection.is_root_ticket:
             raise Unsupported(
                 f"{name} can only be used by root@pam with a password. Proxmox VE refuses it for API tokens, even those"
-                " of root. Log in with api_user: root@pam and api_password, or set it for the whole datacenter"
-                " (pve.mobility.cluster_options, migration)."
+                " of root. Log in through the inventory, or with api_user: root@pam and api_password, or set it for the"
+                " whole datacenter (pve.mobility.cluster_options, migration)."
             )
     network = options.get("migration_network")
     return build_request(
