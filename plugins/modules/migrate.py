@@ -326,9 +326,8 @@ from typing import Any
 
 from ..module_utils.api.errors import Invalid
 from ..module_utils.argument_spec import FINDINGS, spec
-from ..module_utils.execution.executor.several import migrate_all
+from ..module_utils.execution.executor.batch import migrate_all, migrate_one
 from ..module_utils.execution.locate import read_resources
-from ..module_utils.execution.move.migrate import run as migrate
 from ..module_utils.execution.move.policy import WHOLE, parse_move_policy
 from ..module_utils.execution.move.request import from_options
 from ..module_utils.execution.power.noted import await_noted_shutdowns, with_noted_starts
@@ -369,7 +368,7 @@ def work(call: Call) -> dict[str, Any]:
         raise Invalid("trim needs the end of the migration, so it does not work with wait: false. Omit one of them.")
     else:
         wait = call.params["wait"]
-        move = partial(migrate, call.session, request, call.report, check=call.check, wait=wait, policy=policy)
+        move = partial(migrate_one, call.session, request, call.report, check=call.check, wait=wait, policy=policy)
     if call.check:
         return move()
     if request.mode == "restart":

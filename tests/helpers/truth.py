@@ -10,7 +10,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.clock import Cloc
 from ansible_collections.pve.mobility.plugins.module_utils.api.connection import from_options
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import MobilityError
 from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
-from ansible_collections.pve.mobility.plugins.module_utils.execution.move.migrate import run
+from ansible_collections.pve.mobility.plugins.module_utils.execution.executor.batch import migrate_one
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import MoveRequest
 from tests.helpers.harness import Lab
 
@@ -27,7 +27,9 @@ def move(lab: Lab, vmid: int) -> tuple[int, dict[str, Any]]:
     target = ("pve2", "pve3")[vmid % 2]
     why = ""
     try:
-        claimed = run(Session(from_options(options), Clock(lab.speed)), MoveRequest(str(vmid), (target,)))["moved"]
+        claimed = migrate_one(Session(from_options(options), Clock(lab.speed)), MoveRequest(str(vmid), (target,)))[
+            "moved"
+        ]
     except MobilityError as error:
         claimed, why = False, error.message
     row = next(row for row in lab.api("/cluster/resources?type=vm") if row["vmid"] == vmid)

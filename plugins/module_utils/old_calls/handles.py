@@ -7,13 +7,16 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from ..api.errors import TransientError
 from ..execution.guest.closing import run_with_closing_look
+from ..execution.move import outcome
 from ..execution.move.attach import attach
 from ..execution.move.follow import MoveFollower
 from ..execution.move.handle import MoveHandle
-from ..execution.move.migrate import follow_to_end
 from ..model.verdicts.final_state import GuestStart
 from ..surface import Call
+from ..work.engine import poll_until_over
+from ..work.report import Report
 
 
 def await_move(call: Call) -> dict[str, Any]:
@@ -27,8 +30,22 @@ def await_move(call: Call) -> dict[str, Any]:
     follower, on_timeout = MoveFollower(call.session, moving), call.params["on_timeout"]
     start = GuestStart(moving.guest, moving.ran, (moving.target,))
     return run_with_closing_look(
-        call.session, start, lambda: result | follow_to_end(follower, timeout, on_timeout, call.report)
+        call.session, start, lambda: result | _follow_to_end(follower, timeout, on_timeout, call.report)
     )
+
+
+def _follow_to_end(follower: MoveFollower, timeout: float, on_timeout: str, report: Report) -> dict[str, Any]:
+    """Follow a move until it ends, and return the values that it adds to the result.
+
+    :raises MobilityError: the move has failed, or its end was not seen.
+    """
+    deadline = follower.moving.asked_at + timeout if timeout else None
+    try:
+        if not poll_until_over(follower, follower.session.clock, deadline, report):
+            outcome.handle_timeout(follower, timeout, on_timeout == "cancel")
+    except TransientError as silence:
+        raise outcome.lost_contact_error(follower, silence) from None
+    return outcome.success_values(follower)
 
 
 def attach_with_disks(call: Call) -> dict[str, Any]:

@@ -91,7 +91,7 @@ class Claims:
         Call it only in this task's turn.
         """
         self.drop(claim.vmid)
-        path = self._folder / f"claim-{uuid.uuid4().hex}"
+        path = self._folder / f"claim-{claim.vmid}-{uuid.uuid4().hex}"
         with ignoring(OSError):
             descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
             self._own[claim.vmid] = path, descriptor
@@ -110,6 +110,12 @@ class Claims:
         """Withdraw all claims of this task."""
         for vmid in list(self._own):
             self.drop(vmid)
+
+    def may_have(self, vmid: int) -> bool:
+        """Return whether there is a claim on a guest, perhaps of a dead task. This needs no turn."""
+        with ignoring(OSError):
+            return any(self._folder.glob(f"claim-{vmid}-*"))
+        return False
 
     def of_others(self) -> list[Claim]:
         """Return the claims of other tasks that are alive, and delete those of dead ones.

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import NodeUnreachable
-from ansible_collections.pve.mobility.plugins.module_utils.execution.move.migrate import run
+from ansible_collections.pve.mobility.plugins.module_utils.execution.executor.batch import migrate_one
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import MoveRequest
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import move_disk
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.request import DiskRequest
@@ -73,7 +73,7 @@ def test_a_drain_waits_for_the_only_api_host(tmp_path: Path) -> None:
 def migrate(lab: Lab, session: LabSession) -> None:
     request = MoveRequest("101", ("pve3",), timeout=3600)
     with reading(session):
-        assert run(session, request)["moved"]
+        assert migrate_one(session, request)["moved"]
 
 
 @pytest.mark.parametrize(
@@ -111,7 +111,7 @@ def disks(lab: Lab, session: LabSession, _folder: Path) -> None:
 def migrated(vmid: int) -> Work:
     def work(lab: Lab, session: LabSession, _folder: Path) -> None:
         with reading(session):
-            assert run(session, MoveRequest(str(vmid), ("pve3",)))["node"] == "pve3"
+            assert migrate_one(session, MoveRequest(str(vmid), ("pve3",)))["node"] == "pve3"
 
     return work
 

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked, Invalid
-from ansible_collections.pve.mobility.plugins.module_utils.execution.move.migrate import run
+from ansible_collections.pve.mobility.plugins.module_utils.execution.executor.batch import migrate_one
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import MoveRequest
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.collect import (
     SnapshotParts,
@@ -65,7 +65,7 @@ def migrate(lab: Lab, target_storage: Any = None, check: bool = True, **more: An
     request = MoveRequest("100", ("pve2",), storage_map=storage_map(target_storage), timeout=0.0, **more)
     with reading(session):
         try:
-            return run(session, request, check=check)
+            return migrate_one(session, request, check=check)
         except Blocked as refusal:
             return refusal.details | {"refused": True}
 
@@ -139,6 +139,6 @@ def test_a_move_reads_of_other_nodes_and_guests_only_what_it_needs() -> None:
     session._send_to_any_host = ask  # type: ignore[method-assign]
     request = MoveRequest("100", ("pve2",), timeout=0.0)
     with reading(session):
-        run(session, request, check=True)
+        migrate_one(session, request, check=True)
     assert not [path for path in asked if path.startswith("/nodes/pve3")]
     assert len(asked) < 45, "with the earlier migrations, which check mode reads for its estimate"

@@ -10,7 +10,7 @@ import re
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import MobilityError
-from ansible_collections.pve.mobility.plugins.module_utils.execution.move.migrate import ATTEMPTS, LOCK_IS_TAKEN
+from ansible_collections.pve.mobility.plugins.module_utils.execution.executor.requested import ATTEMPTS, LOCK_IS_TAKEN
 from tests.helpers.by_token import succeeds, task
 from tests.helpers.drain_case import drain, session
 from tests.helpers.inprocess import Killed

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from ansible_collections.pve.mobility.plugins.module_utils.execution.move.migrate import run
+from ansible_collections.pve.mobility.plugins.module_utils.execution.executor.batch import migrate_one
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import MoveRequest
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import Report
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.progress import line
@@ -27,4 +27,4 @@ class Lines(Report):
 def migrate(lab: Lab, report: Report | None = None, **options: Any) -> dict[str, Any]:
     session = LabSession(lab)
     with reading(session):
-        return run(session, MoveRequest("100", ("pve2",), **options), report or Report())
+        return migrate_one(session, MoveRequest("100", ("pve2",), **options), report or Report())

@@ -7,7 +7,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from ansible_collections.pve.mobility.plugins.module_utils.execution.move.migrate import run
+from ansible_collections.pve.mobility.plugins.module_utils.execution.executor.batch import migrate_one
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import MoveRequest
 from tests.helpers.client import Lab
 from tests.helpers.inprocess import LabSession, reading
@@ -31,7 +31,7 @@ def start(*, master: str = "pve3", **more: Any) -> Lab:
 def migrate(lab: Lab, target: str, before: Callable[[int], None] | None = None) -> dict[str, Any]:
     session = LabSession(lab, before, node="pve3")
     with reading(session):
-        return run(session, MoveRequest("130", (target,)))
+        return migrate_one(session, MoveRequest("130", (target,)))
 
 
 def power_cut(lab: Lab, moment: Callable[[], bool], back_after: float | None = None) -> Callable[[int], None]:

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import NodeUnreachable
-from ansible_collections.pve.mobility.plugins.module_utils.execution.move import migrate
+from ansible_collections.pve.mobility.plugins.module_utils.execution.executor.batch import migrate_one
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import MoveRequest
 from tests.helpers import client
 from tests.helpers.clusters import VARIABLES, cluster
@@ -144,7 +144,7 @@ def test_one_request_without_an_answer_does_not_lose_a_move(vmid: str) -> None:
     lab = client.Lab.from_dict(cluster())
     session = Stuck(lab)
     with reading(session):
-        result = migrate.run(session, MoveRequest(vmid, ("pve3",)))
+        result = migrate_one(session, MoveRequest(vmid, ("pve3",)))
     assert (result["changed"], result["node"]) == (True, "pve3")
 
 
@@ -152,5 +152,5 @@ def test_a_move_under_ha_that_is_over_between_two_looks_has_worked() -> None:
     lab = client.Lab.from_dict(cluster())
     session = Slow(lab)
     with reading(session):
-        result = migrate.run(session, MoveRequest("110", ("pve3",)))
+        result = migrate_one(session, MoveRequest("110", ("pve3",)))
     assert (result["changed"], result["node"]) == (True, "pve3")

@@ -7,9 +7,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-from ansible_collections.pve.mobility.plugins.module_utils.execution.executor.several import migrate_all
+from ansible_collections.pve.mobility.plugins.module_utils.execution.executor.batch import migrate_all, migrate_one
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.attach import attach
-from ansible_collections.pve.mobility.plugins.module_utils.execution.move.migrate import run
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import MoveRequest
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.plan import ParallelLimits
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Policy
@@ -91,7 +90,10 @@ def test_whoever_follows_moves_sees_how_each_ended() -> None:
     lab, report = start(faults=[{"task": "qmigrate", "vmid": 102, "effect": {"fail": "no luck"}}]), Shown()
     used = session(lab)
     with reading(used):
-        moving = [run(used, MoveRequest(guest, ("pve2",)), SILENT, check=False, wait=False) for guest in ("102", "104")]
+        moving = [
+            migrate_one(used, MoveRequest(guest, ("pve2",)), SILENT, check=False, wait=False)
+            for guest in ("102", "104")
+        ]
     attach(used, [row["follow"] for row in moving], [], report, wait=True)
     failed, done = sorted(report.last)
     assert failed.startswith("  102 mail  pve1 → pve2  failed: ") and "no luck" in failed

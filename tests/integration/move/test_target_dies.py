@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Lost, TaskFailed
-from ansible_collections.pve.mobility.plugins.module_utils.execution.move import migrate
+from ansible_collections.pve.mobility.plugins.module_utils.execution.executor.batch import migrate_one
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.attach import attach
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import from_options
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
@@ -57,7 +57,7 @@ def move(lab: Lab, wait: bool = True) -> dict[str, Any]:
     session = LabSession(lab)
     request = from_options({"guest": 120, "target": ["pve3"], "timeout": 3600}, session.connection)
     with reading(session):
-        return migrate.run(session, request, wait=wait)
+        return migrate_one(session, request, wait=wait)
 
 
 def failure(lab: Lab) -> TaskFailed:

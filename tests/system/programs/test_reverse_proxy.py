@@ -17,7 +17,7 @@ import requests
 from ansible_collections.pve.mobility.plugins.module_utils.api.connection import from_options
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Locked, NodeUnreachable
 from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
-from ansible_collections.pve.mobility.plugins.module_utils.execution.move.migrate import run
+from ansible_collections.pve.mobility.plugins.module_utils.execution.executor.batch import migrate_one
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import MoveRequest
 from tests.helpers.harness import Lab, running_lab
 from tests.helpers.prerequisites import require
@@ -72,7 +72,7 @@ def test_errors_keep_their_cause(lab: Lab, tmp_path: Path) -> None:
         assert raw.reason == "Internal Server Error"
         with pytest.raises(Locked, match=r"VM is locked \(backup\)"):
             session.get(path)
-        assert run(session, MoveRequest("101", ("pve2",)))["moved"]
+        assert migrate_one(session, MoveRequest("101", ("pve2",)))["moved"]
 
 
 def test_a_proxy_without_its_upstream_is_not_taken_for_a_dead_node(lab: Lab, tmp_path: Path) -> None:

@@ -4,7 +4,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import Any
 
 import pytest
@@ -15,17 +14,14 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
     MobilityError,
     NotFound,
     TaskFailed,
-    TimedOut,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import MoveRequest
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.sync import (
-    await_replication_idle,
+    has_synced,
     job_to_sync,
-    sync_replica,
+    request_sync,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest, Node
-from ansible_collections.pve.mobility.plugins.module_utils.model.guests.precondition import Precondition
-from ansible_collections.pve.mobility.plugins.module_utils.model.moves.move import Mode, MoveFacts
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
 from ansible_collections.pve.mobility.plugins.module_utils.model.replication.jobs import ReplicationJob
 from tests.unit.waiting import Time
 
@@ -37,10 +33,6 @@ SSH = "command '/usr/bin/ssh … pvesr prepare-local-job 103-0' failed: exit cod
 def job(**more: Any) -> ReplicationJob:
     values: dict[str, Any] = {"id": "103-0", "guest": 103, "source": "pve1", "target": "pve2", **more}
     return ReplicationJob(**values)
-
-
-def facts(*jobs: ReplicationJob) -> MoveFacts:
-    return MoveFacts(GUEST, Node("pve2", "online"), Mode.ONLINE, Precondition(True), replication=jobs)
 
 
 def ask(**more: Any) -> MoveRequest:
@@ -100,17 +92,22 @@ class Node1:
 OLD = {"last_sync": 100, "fail_count": 2, "error": "an earlier one"}
 
 
+def sync_replica(node, before):
+    request_sync(node, before)
+    assert any(has_synced(node, before) for _poll in range(5))
+
+
 def test_it_waits_for_the_run_and_not_for_its_announcement() -> None:
     # While a run is on, last_sync may be new already, and the error of an earlier run is still there (§15, §16).
     node = Node1(OLD, {**OLD, "pid": 7}, {**OLD, "last_sync": 200, "pid": 7}, {"last_sync": 200})
-    sync_replica(node, job(last_sync=100, fail_count=2), 600.0)
+    sync_replica(node, job(last_sync=100, fail_count=2))
     assert len(node.states) == 1
     assert node.posts == ["/nodes/pve1/replication/103-0/schedule_now"]
 
 
 def test_a_run_that_is_on_is_waited_for_without_another_one() -> None:
     node = Node1({**OLD, "pid": 7}, {"last_sync": 200})
-    sync_replica(node, job(last_sync=100, running=True), 600.0)
+    sync_replica(node, job(last_sync=100, running=True))
     assert node.posts == []
 
 
@@ -118,7 +115,7 @@ def test_a_run_that_is_on_is_waited_for_without_another_one() -> None:
 def test_a_run_that_begins_meanwhile_or_an_answer_that_is_lost_do_not_matter(refusal: MobilityError) -> None:
     node = Node1(OLD, {"last_sync": 200})
     node.refusals = [refusal]
-    sync_replica(node, job(last_sync=100, fail_count=2), 600.0)
+    sync_replica(node, job(last_sync=100, fail_count=2))
     assert len(node.posts) == (2 if isinstance(refusal, MaybeSent) else 1)
 
 
@@ -134,25 +131,7 @@ def test_a_run_that_fails_is_told_with_its_cause_from_the_log() -> None:
         f"2026-11-23 02:48:01 103-0: end replication job with error: {SSH}",
     ]
     with pytest.raises(TaskFailed) as error:
-        sync_replica(node, job(last_sync=100, fail_count=2), 600.0)
+        sync_replica(node, job(last_sync=100, fail_count=2))
     assert "could not activate storage 'zp', zfs error: cannot import 'tank'" in error.value.message
     assert "ssh" not in error.value.message
     assert "The guest was not migrated" in error.value.message
-
-
-def quiet(node: Node1, *jobs: ReplicationJob) -> None:
-    await_replication_idle(node, facts(*jobs), 60.0)
-
-
-@pytest.mark.parametrize("wait", [quiet, lambda node, job: sync_replica(node, job, 60.0)])
-def test_a_run_without_end_does_not_hold_it_for_ever(wait: Callable[..., Any]) -> None:
-    with pytest.raises(TimedOut):
-        wait(Node1({**OLD, "pid": 7}), job(last_sync=100, running=True))
-
-
-def test_a_run_to_another_node_is_waited_for_too() -> None:
-    node = Node1({"target": "pve3", "pid": 7}, {"target": "pve3"})
-    quiet(node, job(target="pve3", running=True))
-    assert node.clock.now == 5.0
-    quiet(node, job(target="pve3"))
-    assert node.clock.now == 5.0

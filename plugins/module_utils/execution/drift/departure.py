@@ -21,7 +21,7 @@ from ...work.owner import NotOwner
 from ...work.steps import ClusterSteps
 from ..guest.debts import make_debt
 from ..locate import find_guest, read_resources
-from ..move.migrate import require_budgets
+from ..move.budgets import require_budgets
 from ..power.booting import await_ready
 from ..power.recorded import start_stopped
 from ..replication import job as replication_job

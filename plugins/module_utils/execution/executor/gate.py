@@ -8,12 +8,14 @@ from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 
+from ...api import read
 from ...api.errors import Blocked, Conflict
 from ...checks.finding import Severity
 from ...common.quantity import and_more
 from ...model.cluster.resources import Guest
 from ...model.moves.in_flight import MovesInFlight
 from ...model.moves.move import Mode
+from ...planning.placement.moves import find_mode
 from ...planning.placement.plan import Fate
 from ...planning.placement.policy import Pinned
 from ...work.claims import Claims
@@ -22,17 +24,16 @@ from ..move.admission import (
     claim_of,
     wait_for_free_links,
     wait_for_partners,
+    wait_for_same_move,
     wait_if_space_is_unsure,
     waiting_if_others_block,
 )
-from ..move.budgets import find_exceeded_budget
+from ..move.budgets import find_exceeded_budget, require_budgets
 from ..move.handle import MoveHandle
 from ..move.in_flight import InFlightReader
 from ..move.in_progress import shows_no_move
-from ..move.migrate import check_sync_and_storage_rights
-from ..move.prepare import MoveDecision, decide_move
+from ..move.prepare import MoveContext, MoveDecision, decide_move
 from ..move.request import MoveRequest
-from ..move.way import require_rights_for_way
 from .state import RunState
 from .view import ClusterView
 
@@ -57,15 +58,20 @@ class MoveGate:
 
     :ivar exact: whether a guest moves with the requested options or not at all. Otherwise the options that do not suit
         it are left out.
+    :ivar read_apart: the guests whose moves are judged by a snapshot of their own, which is read in their turn.
+    :ivar follows: whether the run follows its moves. If not, it only waits for what would make them fail.
     """
 
     state: RunState
     view: ClusterView
     request: MoveRequest
     exact: bool = False
+    read_apart: Collection[int] = ()
+    follows: bool = True
     claims: Claims = field(init=False)
     _reader: InFlightReader = field(init=False)
     _last: MovesInFlight | None = None
+    _obstacles: dict[int, MustWait] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
         self.claims = Claims(self.view.session.clock, (node.name for node in self.view.cached_state().nodes))
@@ -83,16 +89,52 @@ class MoveGate:
         :raises MobilityError: the move is refused.
         """
         with self._turn(guest) as others:
-            wait_for_partners(guest, self.view.policy.judge.placement, others)
-            self._require_budgets(guest, going, others)
-            with waiting_if_others_block(others, targets):
-                decision = self._decide(guest, targets, going, others)
-            wait_if_space_is_unsure(decision.findings, others, decision.target)
-            if alone and decision.start:
-                wait_for_free_links(guest, decision.target, others)
+            obstacle = self._obstacles.get(guest.vmid)
+            if obstacle is not None and obstacle.still_holds(others):
+                raise obstacle.with_traceback(None)
+            self._obstacles.pop(guest.vmid, None)
+            try:
+                decision = self._judge(self.view.guest(guest.vmid) or guest, targets, going, others, alone=alone)
+            except MustWait as new_obstacle:
+                self._obstacles[guest.vmid] = new_obstacle
+                raise
             if decision.moving is not None:
                 self.claims.add(claim_of(decision.moving))
             return decision
+
+    def _judge(
+        self,
+        guest: Guest,
+        targets: tuple[str, ...],
+        going: Collection[MoveHandle],
+        others: MovesInFlight,
+        *,
+        alone: bool,
+    ) -> MoveDecision:
+        """Return the decision on a move that nothing is in the way of; see :meth:`admit`."""
+        if self.exact and (self.follows or shows_no_move(guest)):
+            wait_for_same_move(guest, targets, self.claims.of_others())
+        if guest.node not in targets:
+            wait_for_partners(guest, self.view.policy.judge.placement, others)
+            if self.exact and self.view.policy.max_down and shows_no_move(guest):
+                # The list of guests lags.
+                guest = read.refreshed_guest(self.view.session, guest)
+                self._require_possible_budgets(guest, others)
+            self._require_budgets(guest, going, others)
+        with waiting_if_others_block(others, targets):
+            decision = self._decide(guest, targets, going, others)
+        wait_if_space_is_unsure(decision.findings, others, decision.target)
+        if decision.start and self.follows and others.moves:
+            needs_link = guest.vmid in self.read_apart and decision.cost.needs_link
+            if alone or needs_link:
+                wait_for_free_links(guest, decision.target, others)
+        return decision
+
+    def _require_possible_budgets(self, guest: Guest, others: MovesInFlight) -> None:
+        """Raise :class:`Blocked` if the move exceeds a budget even when all other moves have ended."""
+        ran = {entry.move.guest for entry in self.state.entries.values() if entry.ran or entry.move.along}
+        seen = replace(others, landed=others.landed | ran).corrected(self.view.seen())
+        require_budgets(seen, self.view.policy, guest, find_mode(guest, self.request.mode, guest.running))
 
     def _require_budgets(self, guest: Guest, going: Collection[MoveHandle], others: MovesInFlight) -> None:
         """Raise :class:`MustWait` or :class:`OverBudget` if the move would exceed a budget now."""
@@ -114,22 +156,9 @@ class MoveGate:
         self, guest: Guest, targets: tuple[str, ...], going: Collection[MoveHandle], others: MovesInFlight
     ) -> MoveDecision:
         """Return the decision on a guest's move, with all other moves counted."""
-        arriving = {moving.vmid: moving.target for moving in going}
-        following = {entry.move.guest: entry.move.target for entry in self.state.entries.values() if entry.open}
-        entry = self.state.of_guest(guest.vmid)
-        around = replace(
-            self.view.around(arriving, following, others),
-            planned=entry.move if entry else None,
-            sources={item.move.guest: item.move.source for item in self.state.entries.values()},
-            stopping={stay.guest for stay in self.state.stays if stay.fate is Fate.STOP},
-        )
+        around = self._context(guest, going, others)
         if self.exact:
-            request = replace(self.request, guest=str(guest.vmid), targets=targets)
-            decision = decide_move(self.view.session, request, around)
-            if decision.facts is not None:
-                require_rights_for_way(self.view.session, decision.facts)
-                check_sync_and_storage_rights(self.view.session, request, decision.facts, storages=False)
-            return decision
+            return decide_move(self.view.session, replace(self.request, guest=str(guest.vmid), targets=targets), around)
         request = self._in_planned_way(guest).for_one_of_many(guest, targets)
         try:
             return decide_move(self.view.session, request, around)
@@ -139,6 +168,30 @@ class MoveGate:
             if target is None or target == guest.node:
                 raise
             return decide_move(self.view.session, self.request.for_one_of_many(guest, (str(target),)), around)
+
+    def _context(self, guest: Guest, going: Collection[MoveHandle], others: MovesInFlight) -> MoveContext:
+        """Return what the run knows of the cluster and of its other moves."""
+        arriving = {moving.vmid: moving.target for moving in going}
+        following = {entry.move.guest: entry.move.target for entry in self.state.entries.values() if entry.open}
+        if guest.vmid in self.read_apart:
+            following.pop(guest.vmid, None)
+            return MoveContext(
+                None,
+                others.corrected(self.view.seen()),
+                arriving,
+                judge=self.view.policy.judge,
+                following=following,
+                others=others,
+                timed=bool(others.moves) and self.request.may_restart(guest),
+            )
+        entry = self.state.of_guest(guest.vmid)
+        return replace(
+            self.view.around(arriving, following, others),
+            planned=entry.move if entry else None,
+            sources={item.move.guest: item.move.source for item in self.state.entries.values()},
+            stopping={stay.guest for stay in self.state.stays if stay.fate is Fate.STOP},
+            judges_cluster=self.exact,
+        )
 
     def _in_planned_way(self, guest: Guest) -> MoveRequest:
         """Return the request with the means that the plan has for a guest. No other guest restarts or loses a disc."""
@@ -158,7 +211,7 @@ class MoveGate:
     def _turn(self, guest: Guest) -> Iterator[MovesInFlight]:
         """Keep other tasks of this controller from checking moves, and yield the moves of others."""
         with self.claims.turn() as others_were_here:
-            if others_were_here:
+            if others_were_here or guest.vmid in self._obstacles:
                 self.view.forget()
             seen = self.view.seen()
             own = {entry.move.guest for entry in self.state.entries.values() if entry.asked or entry.move.along}
@@ -166,6 +219,8 @@ class MoveGate:
             others_move = any(not shows_no_move(other) for other in seen.guests if other.vmid not in own)
             # A container has no lock while it shuts down.
             busy = others_were_here or others_move or self.view.policy.max_down or (self._last and self._last.moves)
+            if guest.vmid in self.read_apart:
+                busy = True
             ended = len(self._reader.ended)
             others = self._reader.read(seen, self.claims.of_others(), own, fresh=0.0 if busy else QUIET_S)
             if self._last is not None and len(self._reader.ended) > ended:

@@ -8,6 +8,7 @@ begin within five seconds, 6 for each move that begins, 1 or 2 for each look at 
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
@@ -84,10 +85,9 @@ COMES_ALONG = 180.0
 class StepMoves:
     """The moves of one step of a plan; see :class:`Work`.
 
+    Any other node will do, options that do not suit a guest are left out, and locks are waited for.
+
     :ivar lease: the lease of the record of work; None for work that leaves nothing to undo.
-    :ivar exact: whether a guest goes to a requested target with the requested options or fails at once, as in a single
-        ``migrate``. Otherwise any other node will do, options that do not suit a guest are left out, and locks are
-        waited for.
     :ivar maintenance_follows: whether the caller turns HA maintenance mode on next. That waits for the HA manager, so
         the moves need not.
     :ivar tried_qemu: what earlier steps of the same work have shown about live moves to QEMU versions.
@@ -103,7 +103,6 @@ class StepMoves:
     request: MoveRequest
     report: Report
     order: tuple[int, ...] = ()
-    exact: bool = False
     maintenance_follows: bool = False
     tried_qemu: TriedQemu = field(default_factory=TriedQemu)
     group: WorkGroup[int, MoveFollower] = field(init=False)
@@ -117,7 +116,7 @@ class StepMoves:
     _news: list[Row] = field(default_factory=list)
     _durations: list[float] = field(default_factory=list)
     _led_since: dict[int, float] = field(default_factory=dict)
-    _overtaken: set[int] = field(default_factory=set)
+    _overtaken: Counter[int] = field(default_factory=Counter)
     _notices: dict[int, WaitNotice] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
@@ -125,7 +124,7 @@ class StepMoves:
         self.group = WorkGroup(self.session.clock)
         self.casualties = Casualties(self.state, self.view, accepts_deaths=LIVE_MOVES_KILL in self.request.accept)
         self.trial = QemuTrial(self.state, self.view, self.tried_qemu)
-        self.gate = MoveGate(self.state, self.view, self.request, exact=self.exact)
+        self.gate = MoveGate(self.state, self.view, self.request)
         self.turns = HomeTurns(self.state, self.view)
         self.replicas = ReplicaUpdates(
             session=self.session,
@@ -238,22 +237,6 @@ class StepMoves:
         if self.lease is not None:
             self.lease.check(fresh)
 
-    def stop_following(self, entry: DrainMove, cause: MobilityError) -> None:
-        """Stop following a move after a timeout or an outage, and record how it stands.
-
-        It ends as a single ``migrate`` does.
-        """
-        follower = self.group.items.pop(entry.move.id)
-        try:
-            if isinstance(cause, TransientError):
-                raise outcome.lost_contact_error(follower, cause)
-            outcome.handle_timeout(follower, self.request.timeout, self.request.on_timeout == "cancel")
-        except MobilityError as error:
-            entry.error = error
-            self._give_up(entry, error.message)
-        else:
-            self._handle_end(entry, follower, None)
-
     def _watch_other_runs(self) -> None:
         """Raise an error if another run is moving guests off the same nodes, or has taken over."""
         unfinished = [entry for entry in self.state.entries.values() if entry.stage not in (DONE, FAILED)]
@@ -275,10 +258,8 @@ class StepMoves:
         elif isinstance(error, NotOwner):
             raise error
         elif error is not None:
-            # A backup takes each guest once, so a second failure has another cause.
-            may_wait = not self.exact and entry.move.id not in self._overtaken
-            if may_wait and overtaken_by_backup(self.session, follower.moving, error):
-                self._overtaken.add(entry.move.id)
+            if self._was_overtaken(entry, follower.moving, error):
+                self._overtaken[entry.move.id] += 1
                 self.state.change(entry, stage=WAITING, handle=None, asked=False)
                 self._postpone(entry, error.message)
             elif self.queue.second_attempts.grant(entry, error):
@@ -293,6 +274,11 @@ class StepMoves:
                 row["qemu"] = self.trial.version_of(follower.moving.target)
             self._durations.append(row["duration_s"])
             self._record_arrival(entry, {**row, "state": "moved", "ran": follower.moving.ran})
+
+    def _was_overtaken(self, entry: DrainMove, moving: MoveHandle, error: MobilityError) -> bool:
+        """Return whether a move has only failed because other work took the guest first, and is tried again."""
+        # A backup takes each guest once, so a second failure has another cause.
+        return not self._overtaken[entry.move.id] and overtaken_by_backup(self.session, moving, error)
 
     def _queue_second_attempt(self, entry: DrainMove, error: MobilityError) -> None:
         """Put a move that did not converge back in the queue, and report that."""
@@ -467,8 +453,7 @@ class StepMoves:
         guest = self.view.guest(entry.move.guest)
         if guest is None:
             return self._record_arrival(entry, {"state": "gone", "node": None})
-        is_acceptable_node = not self.exact or guest.node in self.request.targets
-        if guest.node != entry.move.source and shows_no_move(guest) and is_acceptable_node:
+        if self._has_arrived(entry, guest):
             # Perhaps a move that seemed to have failed has succeeded after all.
             state = "moved" if entry.asked or guest.node in entry.failed else "there"
             restarts = state == "moved" and entry.move.mode is Mode.RESTART
@@ -487,26 +472,33 @@ class StepMoves:
         try:
             decision = self.gate.admit(guest, targets, going, alone=self.queue.needs_link(entry))
         except MustWait as obstacle:
-            if entry.why != obstacle.what:
+            why = f"it waits for {obstacle.what}"
+            if entry.why != why:
                 self.report.say(f"  {guest.label}  waits for {obstacle.what}")
-            return self._postpone_without_limit(entry, obstacle.what)
+            return self._postpone_without_limit(entry, why)
         except OverBudget as excess:
             if excess.by_own_moves:
                 return self._postpone_without_limit(entry, str(excess))
             return self._postpone(entry, str(excess))
-        except Blocked as refusal:
-            short = shorten_refusal(refusal, guest, targets, self.request.accept)
-            return self._handle_failure(entry, short, targets)
-        except (Locked, Conflict, TransientError, NotFound) as error:
-            self.view.forget()
-            if self.exact and (guest.node in self.view.state().offline or not isinstance(error, TransientError)):
-                return self._handle_failure(entry, error, targets)
-            return self._postpone(entry, error.message, _patience_for(error))
         except MobilityError as error:
-            return self._handle_failure(entry, error, targets if self.exact else targets[:1])
+            return self._handle_refusal(entry, guest, targets, error)
         self._start(entry, decision)
         if entry.stage != MOVING:
             self.gate.claims.drop(guest.vmid)
+
+    def _has_arrived(self, entry: DrainMove, guest: Guest) -> bool:
+        """Return whether the list of guests shows that a waiting move is no longer needed."""
+        return guest.node != entry.move.source and shows_no_move(guest)
+
+    def _handle_refusal(self, entry: DrainMove, guest: Guest, targets: tuple[str, ...], error: MobilityError) -> None:
+        """Postpone or fail a move that was not admitted."""
+        if isinstance(error, Blocked):
+            self._handle_failure(entry, shorten_refusal(error, guest, targets, self.request.accept), targets)
+        elif isinstance(error, Locked | Conflict | TransientError | NotFound):
+            self.view.forget()
+            self._postpone(entry, error.message, _patience_for(error))
+        else:
+            self._handle_failure(entry, error, targets[:1])
 
     def _safe_targets(self, entry: DrainMove, guest: Guest, targets: tuple[str, ...]) -> tuple[str, ...]:
         """Return the targets that have harmed no guest. If there is none for now, the move is postponed or fails."""
@@ -553,10 +545,7 @@ class StepMoves:
                 return self._postpone(entry, f"the replication of {moving.label} is running", TASK_PATIENCE)
             if why := self._why_booting(moving, decision.partners):
                 return self._postpone(entry, why, TASK_PATIENCE)
-            unplanned = (item for item in decision.findings if item.id not in entry.move.warnings)
-            new = decision.findings if self.exact else plan_warnings(unplanned)
-            self.report.findings(item.as_dict() for item in new if item.id not in self.request.accept)
-            self._require_lease(FRESH_S)
+            self._before_request(entry, decision)
             if version := self.trial.untried_version(entry, moving.target):
                 self.report.say(f"  {moving.label}  is the first to migrate to QEMU {version}; other VMs wait for it")
             self.state.change(entry, target=moving.target, asked=True)
@@ -571,12 +560,8 @@ class StepMoves:
                 start_move(self.session, self.request, moving, decision.known, decision.partners)
             except NotOwner:
                 raise
-            except (Locked, TransientError) as error:
-                return self._postpone(entry, error.message, _patience_for(error))
             except MobilityError as error:
-                if self.exact:
-                    outcome.add_guest_location(decision, error)
-                return self._handle_failure(entry, error, (moving.target,))
+                return self._handle_failed_request(entry, decision, error)
             report_ejected(self.report, moving.guest, moving.discs, is_recorded=self.lease is not None)
             self.queue.asked(entry, moving, self.session.clock.monotonic())
         self._notices.pop(entry.move.id, None)
@@ -584,6 +569,19 @@ class StepMoves:
         entry.ran |= moving.ran
         self.group.add(entry.move.id, self._make_follower(moving))
         self.state.change(entry, stage=MOVING, handle=moving.as_dict(), asked=True, target=moving.target)
+
+    def _before_request(self, entry: DrainMove, decision: MoveDecision) -> None:
+        """Print the warnings that the plan did not have, and make sure that the run may still write."""
+        new = plan_warnings(item for item in decision.findings if item.id not in entry.move.warnings)
+        self.report.findings(item.as_dict() for item in new if item.id not in self.request.accept)
+        self._require_lease(FRESH_S)
+
+    def _handle_failed_request(self, entry: DrainMove, decision: MoveDecision, error: MobilityError) -> None:
+        """Postpone or fail a move whose request was not accepted."""
+        if isinstance(error, Locked | TransientError):
+            self._postpone(entry, error.message, _patience_for(error))
+        else:
+            self._handle_failure(entry, error, (decision.target,))
 
     def _why_booting(self, moving: MoveHandle, partners: Iterable[str]) -> str:
         """Return why a VM that the move would shut down may not be ready for that; empty if all are."""

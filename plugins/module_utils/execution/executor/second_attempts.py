@@ -20,14 +20,16 @@ class SecondAttempts:
     """The moves that are tried once more, alone.
 
     :ivar first_failures: the error of each first attempt, by move ID.
+    :ivar may_help: whether first attempts can have shared their link with other moves of the run.
     """
 
     first_failures: dict[int, MobilityError] = field(default_factory=dict)
+    may_help: bool = True
 
     def grant(self, entry: DrainMove, error: MobilityError) -> bool:
         """Return whether a failed move gets its second attempt, and note that."""
         setback = error.setback
-        if setback.converged or self.includes(entry):
+        if setback.converged or self.includes(entry) or not self.may_help:
             return False
         # Proxmox VE kills a cancelled task that needs more than five seconds to clean up.
         if setback.lock or setback.leftovers or setback.status != "running":

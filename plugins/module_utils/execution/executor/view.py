@@ -5,7 +5,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 
 from ...api.read import cluster_time
@@ -38,6 +38,7 @@ class ClusterView:
     :ivar nodes: the nodes whose guests are moved; later snapshots read the configurations of their guests only.
     :ivar planned_at: Unix time of the plan. Nodes that others have emptied since then take no guests.
     :ivar planned_nodes: the nodes that the plan itself empties. Its later steps fill them again.
+    :ivar read_state: the function that makes the snapshots, if the run needs less than all guests of its nodes.
     """
 
     session: Session
@@ -46,6 +47,7 @@ class ClusterView:
     nodes: tuple[str, ...] = ()
     planned_at: int = 0
     planned_nodes: tuple[str, ...] = ()
+    read_state: Callable[[Resources], ClusterState] | None = None
     _seen: Resources | None = None
     _seen_at: float = 0.0
     _by_vmid: dict[int, Guest] = field(default_factory=dict)
@@ -89,12 +91,16 @@ class ClusterView:
         """Return a snapshot that is at most some minutes old."""
         now = self.session.clock.monotonic()
         if self._state is None or now > self._state_until:
-            parts = SnapshotParts(EVERYTHING, Selector(nodes=frozenset(self.nodes)))
-            fresh = after_temporary_tasks(collect_snapshot(self.session, parts))
+            fresh = after_temporary_tasks(self._read())
             self._state = fresh if self._state is None else _with_own_memory_of(self._state, fresh)
             self._memory = memory_by_vmid(fresh.guests) | self._memory
             self._state_until = now + max(SNAPSHOT, SHARE * (self.session.clock.monotonic() - now))
         return self._state
+
+    def _read(self) -> ClusterState:
+        if self.read_state is not None:
+            return self.read_state(self.seen())
+        return collect_snapshot(self.session, SnapshotParts(EVERYTHING, Selector(nodes=frozenset(self.nodes))))
 
     def cached_state(self) -> ClusterState:
         """Return the newest snapshot, however old, for what seldom changes."""

@@ -126,10 +126,17 @@ def run_with_closing_look(session: Session, start: GuestStart, work: Callable[[]
         add_closing_look_to_error(session, error, failed)
         raise
     ends, warnings = close_run(session, [replace(start, moved_live_at=moved_live_at(result))])
-    result = ends[start.guest.vmid].added_to(result)
-    if failure := describe_failed_guests(ends.values()):
-        raise TaskFailed(" ".join([failure, *warnings]), **result | {"guest": start.guest.vmid, "leftovers": []})
+    end = ends[start.guest.vmid]
+    result = end.added_to(result)
+    if end.failed:
+        raise failed_guest_error(end, result, warnings)
     return result
+
+
+def failed_guest_error(end: GuestEnd, result: dict[str, Any], warnings: Sequence[str]) -> TaskFailed:
+    """Return the error for work that had succeeded with this result, and whose guest has failed since."""
+    message = " ".join([describe_failed_guests([end]), *warnings])
+    return TaskFailed(message, **result | {"guest": end.guest.vmid, "leftovers": []})
 
 
 def add_closing_look_to_error(session: Session, error: MobilityError, start: GuestStart | None = None) -> None:
@@ -141,7 +148,11 @@ def add_closing_look_to_error(session: Session, error: MobilityError, start: Gue
         return
     start = start or GuestStart(Guest(error.details["guest"], "", ""), ran=False)
     ends, warnings = close_run(session, [start])
-    end = ends[start.guest.vmid]
+    add_end_to_error(error, start, ends[start.guest.vmid], warnings)
+
+
+def add_end_to_error(error: MobilityError, start: GuestStart, end: GuestEnd, warnings: Sequence[str]) -> None:
+    """Add to an error what the closing look has shown of its guest."""
     if start.ran or not error.is_refusal:
         error.message = " ".join([error.message + end.postscript(error.details) + start_instructions([end]), *warnings])
     error.details.setdefault("guest", start.guest.vmid)

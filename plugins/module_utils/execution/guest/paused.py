@@ -4,8 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator
-from contextlib import contextmanager
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -17,12 +16,10 @@ from ...common.ignoring import ignoring
 from ...model.cluster.resources import Guest
 from ...model.records.notes import NoteKind, note_kind
 from ...model.records.record import REMINDER
-from ...model.verdicts.final_state import GuestStart
 from ...work.engine import wait
-from ...work.record import Records
+from ...work.record import Lease, Records
 from ..locate import read_resources
 from ..rights import read_rights
-from .closing import run_with_closing_look
 from .halted import halted_by
 from .left_down import paused_by_moves, paused_for_unknown_reasons
 
@@ -46,24 +43,21 @@ class Repairs:
         }
 
 
-@contextmanager
-def noting_running_vms(session: Session, guests: Iterable[Guest]) -> Iterator[None]:
-    """Note the guests that run, during moves that have no record of work. The note stays if these are interrupted.
+def note_running_guests(session: Session, guests: Iterable[Guest]) -> Lease | None:
+    """Note the guests that run, before moves that have no record of work. The caller closes the note after success.
 
     It is a file, because a single move is not worth two writes to the cluster's file of users and permissions.
     """
     vmids = tuple(sorted(guest.vmid for guest in guests if guest.status == "running"))
-    lease = None
+    if not vmids:
+        return None
+    with ignoring(MobilityError):
+        records = Records(session, place="file")
+        lease = records.acquire(REMINDER, NoteKind.LIVE_MOVE.subject(vmids[0]), take_over=True, discard=True)
+        lease.save(ran=vmids)
+        return lease
     # Without the note, the next run names such a guest instead of resuming or starting it.
-    with ignoring(MobilityError):
-        if vmids:
-            records = Records(session, place="file")
-            lease = records.acquire(REMINDER, NoteKind.LIVE_MOVE.subject(vmids[0]), take_over=True, discard=True)
-            lease.save(ran=vmids)
-    yield
-    with ignoring(MobilityError):
-        if lease is not None:
-            lease.close()
+    return None
 
 
 def resume_left_paused(records: Records, guests: Iterable[Guest], *, check: bool = False) -> Repairs:
@@ -91,20 +85,6 @@ def resume_left_paused(records: Records, guests: Iterable[Guest], *, check: bool
         elif by_a_move:
             repairs.warnings.append(f"{found.with_remedy}.")
     return repairs
-
-
-def finish_without_move(session: Session, guest: Guest, result: dict[str, Any], *, check: bool) -> dict[str, Any]:
-    """Return the result for a guest that is on its target, after resuming it if a move left it paused.
-
-    Resuming it is work, which ends with a closing look.
-    """
-
-    def repair() -> dict[str, Any]:
-        return resume_left_paused(Records(session), [guest], check=check).added_to(result)
-
-    if check or guest.status != "paused":
-        return repair()
-    return run_with_closing_look(session, GuestStart(guest, ran=False), repair)
 
 
 def noted_as_running(records: Records) -> set[int]:

@@ -40,6 +40,10 @@ class MustWait(Exception):
         self.awaited = {move.guest.vmid for move in moves}
         self.what = f"{describe_moves(moves)} to end: {why.rstrip('.')}"
 
+    def still_holds(self, others: MovesInFlight) -> bool:
+        """Return whether none of the awaited moves has ended, so that another check would be in vain."""
+        return len(others.of(self.awaited)) == len(self.awaited)
+
 
 def admit(
     session: Session,
@@ -65,7 +69,7 @@ def admit(
             if others_were_here or waiting is not None:
                 seen = read_resources(session)
             others = reader.read(seen, claims.of_others(), own={guest.vmid})
-            if waiting is None or len(others.of(waiting.awaited)) < len(waiting.awaited):
+            if waiting is None or not waiting.still_holds(others):
                 try:
                     return check(others.corrected(seen), others)
                 except MustWait as obstacle:
@@ -135,6 +139,14 @@ def wait_for_partners(guest: Guest, placement: Placement, others: MovesInFlight)
     partners = [move for move in others.of(placement.partners(guest.vmid)) if not move.of_disks]
     if partners:
         raise MustWait(partners, f"a placement rule keeps {guest.label} on the same node")
+
+
+def wait_for_same_move(guest: Guest, targets: Collection[str], claims: Iterable[Claim]) -> None:
+    """Raise :class:`MustWait` while another task of this controller migrates the guest to one of these targets."""
+    for claim in claims:
+        is_same_guest = claim.vmid == guest.vmid and claim.name == guest.name
+        if is_same_guest and claim.target in targets and claim.target != claim.source:
+            raise MustWait([MoveInFlight(guest, claim.source, claim.target)], "another task has asked for it first")
 
 
 def wait_for_free_links(guest: Guest, target: str, others: MovesInFlight) -> None:

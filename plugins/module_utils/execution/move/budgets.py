@@ -7,8 +7,10 @@ from __future__ import annotations
 from collections.abc import Collection
 from dataclasses import dataclass
 
-from ...model.cluster.resources import Guest
-from ...planning.placement.budgets import budgets_of
+from ...api.errors import Blocked
+from ...model.cluster.resources import Guest, Resources
+from ...model.moves.move import Mode
+from ...planning.placement.budgets import budget_refusals, budgets_of
 from ...planning.placement.policy import Policy
 from ...planning.placement.progress import ALONG, DrainMove
 from ..guest.proofs import Proofs
@@ -34,20 +36,16 @@ def find_exceeded_budget(
     proofs: Proofs,
     down: Collection[int],
     entries: Collection[DrainMove] = (),
-    restarts: bool = False,
 ) -> BudgetExcess | None:
     """Return the budget that the move of a guest would exceed; None if it keeps them all.
 
     :param down: the VMIDs of guests that do not serve because of a move, or have yet to prove that they do.
     :param entries: the moves of the drain or batch that this move belongs to.
-    :param restarts: whether the guest restarts, although it may be a VM and in none of those moves.
     """
     if not policy.max_down or not shows_no_move(guest):
         return None
     restarting = {item.vmid for item in guests if item.type == "lxc"}
     restarting |= {item.move.guest for item in entries if item.move.restarts_vm}
-    if restarts:
-        restarting.add(guest.vmid)
     partners = {item.move.guest for item in entries if item.stage == ALONG and item.move.along == guest.vmid}
     stopping = restarting & partners
     if guest.running and guest.vmid in restarting:
@@ -64,3 +62,14 @@ def find_exceeded_budget(
         if why := budget.excess(going_down, moving):
             return BudgetExcess(why, budget.members.keys())
     return None
+
+
+def require_budgets(seen: Resources, policy: Policy, guest: Guest, mode: Mode) -> None:
+    """Refuse a move that the disruption budgets can never allow.
+
+    :raises Blocked: a container may not be down for its move, or ``max_down`` names a tag that no guest has.
+    """
+    restarting = [guest.vmid] if mode is Mode.RESTART else []
+    problem = next(iter(budget_refusals(seen.guests, policy, [restarting])), None)
+    if problem is not None:
+        raise Blocked(f"{guest.label} was not migrated. {problem}")

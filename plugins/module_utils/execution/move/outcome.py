@@ -24,6 +24,7 @@ from ..guest.full_pool import find_full_pool, target_storages_in_log
 from ..guest.halted import halted_by
 from ..locate import is_node_offline
 from .convergence import explain_cancellation, explain_hopeless_mirror
+from .handle import MoveHandle
 from .leftovers import MoveLeftovers, find_move_leftovers
 from .observe import POLL, MoveObserver
 from .prepare import MoveDecision, add_unmoved_guest_details
@@ -70,6 +71,11 @@ def initial_result(decision: MoveDecision) -> dict[str, Any]:
         "findings": [finding.as_dict() for finding in decision.findings],
         "diff": {"before": {"node": guest.node}, "after": {"node": decision.target}},
     }
+
+
+def started_values(moving: MoveHandle) -> dict[str, Any]:
+    """Return the values that a move adds to the result if it is not followed."""
+    return {"ha": moving.ha, "task": moving.task, "follow": moving.as_dict()}
 
 
 def success_values(follower: MoveObserver) -> dict[str, Any]:

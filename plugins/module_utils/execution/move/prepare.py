@@ -121,6 +121,7 @@ class MoveContext:
     :ivar sources: the node on which each guest of the caller's plan was, by VMID.
     :ivar stopping: the guests that the caller shuts down.
     :ivar timed: whether the caller needs the cost of the move.
+    :ivar judges_cluster: whether findings about the cluster count too, because no plan has weighed them.
     """
 
     state: ClusterState | None
@@ -133,6 +134,7 @@ class MoveContext:
     sources: Mapping[int, str] = field(default_factory=dict)
     stopping: Collection[int] = ()
     timed: bool = False
+    judges_cluster: bool = True
 
     @property
     def whereabouts(self) -> Whereabouts:
@@ -350,7 +352,7 @@ def _choose_target(session: Session, request: MoveRequest, around: MoveContext, 
             whereabouts=around.whereabouts,
         )
         findings = [] if request.preflight == "skip" else list(judge_move(facts))
-        if around.state is None and request.preflight != "skip":
+        if around.judges_cluster and request.preflight != "skip":
             findings += judge_cluster_scope(state, around.judge, {guest.node, name}, [guest])
         judged.append((facts, findings))
         if _is_as_planned(request, around.planned, facts, findings):

@@ -9,14 +9,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from ...api import read
 from ...api.errors import (
     Locked,
     Lost,
     NotFound,
     PermissionDenied,
     TaskFailed,
-    TimedOut,
 )
 from ...api.replication_log import read_failure
 from ...api.session import Session
@@ -25,7 +23,6 @@ from ...common.ignoring import ignoring
 from ...model.cluster.resources import Guest
 from ...model.moves.move import MoveFacts
 from ...model.replication.jobs import ReplicationJob, parse_replication_job
-from ...work.engine import wait
 from ..locate import is_node_offline
 from ..replication.writes import run_soon
 from .request import MoveRequest
@@ -55,33 +52,12 @@ def job_to_sync(
     return None
 
 
-def sync_replica(session: Session, job: ReplicationJob, deadline: float) -> None:
-    """Run a replication job once and wait for its end.
-
-    :param deadline: the monotonic time at which to stop waiting.
-    :raises TaskFailed: the run failed.
-    :raises TimedOut: the run did not end in time.
-    :raises Lost: the job's target went offline; such a run may take a quarter of an hour to fail.
-    """
-    request_sync(session, job)
-
-    def has_finished() -> bool:
-        if has_synced(session, job):
-            return True
-        if is_node_offline(session, job.target):
-            raise Lost(
-                f"{job.target} went offline before replication job {job.id} had updated the replica there, so"
-                " the migration was not started.",
-                job=job.id,
-                node=job.source,
-            )
-        return False
-
-    if not wait(
-        has_finished, session.clock, deadline, POLL, f"replication job {job.id} to update the copy on {job.target}"
-    ):
-        raise TimedOut(
-            f"Replication job {job.id} to {job.target} did not finish in time, so the migration was not started.",
+def require_target_online(session: Session, job: ReplicationJob) -> None:
+    """Raise :class:`Lost` if the job's target is offline. Its run may take a quarter of an hour to fail."""
+    if is_node_offline(session, job.target):
+        raise Lost(
+            f"{job.target} went offline before replication job {job.id} had updated the replica there, so"
+            " the migration was not started.",
             job=job.id,
             node=job.source,
         )
@@ -125,23 +101,3 @@ def not_synced_finding(facts: MoveFacts, job: ReplicationJob, refusal: Permissio
         node=job.target,
         evidence={"job": job.id, "last_sync": job.last_sync},
     )
-
-
-def await_replication_idle(session: Session, facts: MoveFacts, deadline: float) -> None:
-    """Wait while a replication job of the guest is running.
-
-    A move would fail after ten seconds on the lock that it shares with replication (docs/proxmox-ve.md §10).
-
-    :param deadline: the monotonic time at which to stop waiting.
-    :raises TimedOut: the run did not end in time.
-    """
-    busy = ", ".join(job.id for job in facts.replication if job.running)
-
-    def is_idle() -> bool:
-        return not any(job.running for job in read.replication_jobs(session, facts.guest))
-
-    if busy and not wait(is_idle, session.clock, deadline, POLL, f"replication job {busy} to finish its run"):
-        raise TimedOut(
-            f"Replication job {busy} of {facts.guest.label} did not finish in time, so the migration was not started.",
-            job=busy,
-        )

@@ -4,16 +4,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator
-from contextlib import contextmanager
+from collections.abc import Iterable, Iterator
 
 from ...api.errors import MobilityError
 from ...api.session import Session
 from ...model.moves.move import MoveFacts
 from ...planning.placement.plan import Move
 from ..guest.discs import describe_discs, put_back
+from ..replication.read import check_rights
 from ..rights import read_rights, require_privileges
 from .handle import MoveHandle
+from .request import MoveRequest
+from .sync import job_to_sync
 
 
 def require_rights_for_way(session: Session, facts: MoveFacts) -> None:
@@ -44,15 +46,18 @@ def uses_of_move(move: Move) -> Iterator[str]:
         yield "drain.stop_ha" if move.ha else "drain.stop"
 
 
-@contextmanager
-def discs_back_after_failure(session: Session, moves: Collection[MoveHandle]) -> Iterator[None]:
-    """Put the discs back if a move that has no record of work fails."""
-    try:
-        yield
-    except MobilityError as error:
-        failed = [moving for moving in moves if error.setback.node == moving.source]
-        error.message = " ".join([error.message, *put_discs_back(session, failed)])
-        raise
+def check_sync_and_storage_rights(session: Session, request: MoveRequest, facts: MoveFacts) -> None:
+    """Raise the error that updating the replica or mapping storages would end in, without writing.
+
+    :raises MobilityError: Proxmox VE would refuse to update the replica, or to map the storages.
+    """
+    guest, mapped = facts.guest, sorted(set(facts.needed_storage_map.values()))
+    if request.sync_first:
+        job_to_sync(request, guest, facts.target.name, facts.replication, 0)
+        check_rights(session, [guest])
+    if mapped:
+        why = f"to move disks of {guest.label} to other storages"
+        require_privileges(read_rights(session), ["migrate.target_storage"], why, vmid=[guest.vmid], storage=mapped)
 
 
 def put_discs_back(session: Session, failed: Iterable[MoveHandle]) -> Iterator[str]:

@@ -20,7 +20,7 @@ from ...model.replication.jobs import ReplicationJob
 from ...model.verdicts.pending_undo import deferred_returns
 from ...planning.loans.loan import held_jobs
 from ...work.report import SILENT
-from ..executor.several import migrate_all
+from ..executor.batch import migrate_all
 from ..move.policy import resolve_placement
 from . import holds
 from .context import Recovery

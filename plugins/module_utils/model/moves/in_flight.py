@@ -11,6 +11,7 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace
 
 from ...common.quantity import format_short_list
+from ..cluster.node_facts import NodeFacts
 from ..cluster.resources import Guest, Resources
 from ..state import ClusterState
 
@@ -90,7 +91,22 @@ class MovesInFlight:
         for item in state.storage_status:
             taken = self.bytes_for(item.storage, item.node, shared=item.storage in shared)
             status.append(replace(item, avail=max(0, item.avail - taken)) if taken else item)
-        return replace(state, guests=self._marked_as_running(state.guests), storage_status=tuple(status))
+        return replace(
+            state,
+            guests=self._marked_as_running(state.guests),
+            storage_status=tuple(status),
+            node_facts=tuple(map(self._with_memory_not_freed, state.node_facts)),
+        )
+
+    def _with_memory_not_freed(self, facts: NodeFacts) -> NodeFacts:
+        """Count the VMs that are listed on their target already. Their source frees the memory when the task ends."""
+        held = 0
+        for move in self.moves:
+            if move.source == facts.name != move.guest.node and move.ran and not move.stops:
+                held += move.guest.memory_in_use
+        if not held:
+            return facts
+        return replace(facts, memory_own=(facts.memory_own or 0) + held)
 
     def bytes_for(self, storage: str, node: str, *, shared: bool) -> int:
         """Return how many bytes all moves may still write to a storage of a node."""

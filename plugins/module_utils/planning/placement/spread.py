@@ -24,16 +24,19 @@ from .targets import TargetSearch
 from .versions import node_versions
 
 
-def plan_spread(state: ClusterState, guests: Sequence[Guest], policy: Policy, *, restart: bool = False) -> Plan:
+def plan_spread(
+    state: ClusterState, guests: Sequence[Guest], policy: Policy, *, restart: bool = False, in_order: bool = False
+) -> Plan:
     """Return a plan with a move for each guest, to the nodes in ``policy.to``.
 
     A guest for which the planner finds no place gets those nodes in their given order, so that its move says why.
 
     :param restart: whether VMs that run are shut down for their move.
+    :param in_order: whether all guests get the nodes in their given order.
     """
     targets = policy.to or ()
     affinity = Affinity.of(state)
-    chosen = _choose_targets(state, guests, policy) if len(targets) > 1 else {}
+    chosen = _choose_targets(state, guests, policy) if len(targets) > 1 and not in_order else {}
     movers = MoveBuilder(state, policy.judge)
     vmids = {guest.vmid for guest in guests}
     placed = []

@@ -1,0 +1,327 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""``migrate``, with the planner and the executor of drains. A single guest is a batch of one."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import closing
+from dataclasses import dataclass, field, replace
+
+from ...api.errors import MobilityError, TransientError
+from ...api.session import Session
+from ...common.ignoring import ignoring
+from ...model.cluster.resources import Guest, Resources
+from ...model.moves.move import Mode
+from ...model.state import ClusterState
+from ...model.verdicts.final_state import GuestStart
+from ...planning.placement.flooding import flooding_findings
+from ...planning.placement.moves import judge_cluster_scope
+from ...planning.placement.plan import Plan
+from ...planning.placement.policy import Policy
+from ...planning.placement.progress import initial_guest_states
+from ...planning.placement.spread import plan_spread
+from ...work.claims import Claims
+from ...work.engine import poll_until_over
+from ...work.record import Records
+from ...work.report import SILENT, Report
+from ..guest.closing import close_run
+from ..guest.paused import resume_left_paused
+from ..locate import find_guest, find_node, read_resources
+from ..move import outcome
+from ..move.budgets import require_budgets
+from ..move.in_flight import InFlightReader
+from ..move.in_progress import shows_no_move
+from ..move.policy import read_proofs, resolve_placement
+from ..move.prepare import MoveContext, MoveDecision, decide_move, snapshot_for_moves
+from ..move.request import MoveRequest
+from ..move.thin_space import ThinSpace, settle_thin_space
+from ..move.way import check_sync_and_storage_rights, put_discs_back, require_rights_for_way
+from .batch_result import GuestOutcome, Result, combined_result, outcome_of_move
+from .journal import UnsavedJournal
+from .other_runs import OtherRuns
+from .requested import RequestedMoves, require_followed_if_restarted
+from .state import RunState
+from .view import ClusterView
+
+
+def migrate_one(
+    session: Session,
+    request: MoveRequest,
+    report: Report = SILENT,
+    *,
+    check: bool = False,
+    wait: bool = True,
+    policy: Policy | None = None,
+) -> Result:
+    """Migrate the guest of the request, and return the module's result.
+
+    :param wait: whether to follow the move to its end. If not, ``follow`` in the result is the handle.
+    :raises MobilityError: the move was refused or has failed. The error says where the guest is now.
+    """
+    batch = _Batch(session, request, policy or Policy(), report, [request.guest], check=check, follows=wait)
+    (found,) = batch.run()
+    if found.error is not None:
+        raise found.error
+    return batch.completed(found.result)
+
+
+def migrate_all(
+    session: Session,
+    request: MoveRequest,
+    report: Report,
+    typed: Sequence[str],
+    policy: Policy,
+    check: bool,
+    *,
+    lenient: bool = False,
+) -> Result:
+    """Migrate guests, and return the module's result with an entry for each, also if some were not moved.
+
+    :param typed: the guests as the user typed them: VMIDs or names.
+    :param lenient: whether a placement rule may select no guest, or name a node that is gone; see
+        :func:`build_placement`.
+    """
+    batch = _Batch(session, request, policy, report, typed, check=check, lenient=lenient)
+    rows = [{"name": name, **found.as_row()} for name, found in zip(typed, batch.run(), strict=True)]
+    return batch.completed(combined_result(rows))
+
+
+@dataclass(slots=True)
+class _Batch:
+    """One call of ``migrate``. One failure stops no other guest.
+
+    :ivar pending: the guests that are not on a target yet, by VMID.
+    :ivar outcomes: what has come of each guest, by VMID.
+    """
+
+    session: Session
+    request: MoveRequest
+    policy: Policy
+    report: Report
+    typed: Sequence[str]
+    check: bool
+    follows: bool = True
+    lenient: bool = False
+    pending: dict[int, Guest] = field(default_factory=dict)
+    outcomes: dict[int, GuestOutcome] = field(default_factory=dict)
+    warnings: list[str] = field(default_factory=list)
+    thin_space: ThinSpace = field(default_factory=ThinSpace)
+
+    @property
+    def is_single(self) -> bool:
+        return len(self.typed) == 1
+
+    def run(self) -> list[GuestOutcome]:
+        """Move the guests, or only check the moves, and return their outcomes in the order of ``typed``."""
+        seen = read_resources(self.session)
+        policy = resolve_placement(self.policy, seen.guests, seen.nodes, lenient=self.lenient)
+        self.policy = replace(policy, to=self.request.targets)
+        vmids, unknown = {}, {}
+        for name in self.typed:
+            try:
+                guest = find_guest(seen, name)
+                for target in self.request.targets:
+                    find_node(seen, target)
+            except MobilityError as error:
+                unknown[name] = GuestOutcome(error=error)
+                continue
+            vmids[name] = guest.vmid
+            if self._is_settled(guest, seen):
+                self.outcomes[guest.vmid] = self._judge_without_moving(guest, self.request, MoveContext(None, seen))
+            else:
+                self.pending[guest.vmid] = guest
+        if self.pending:
+            self._move_pending(seen)
+        else:
+            self._take_closing_look()
+        return [unknown.get(name) or self.outcomes[vmids[name]] for name in self.typed]
+
+    def completed(self, result: Result) -> Result:
+        """Return the result with what concerns the call as a whole."""
+        return self.thin_space.added_to(result | {"warnings": [*self.warnings, *result["warnings"]]})
+
+    def _is_settled(self, guest: Guest, seen: Resources) -> bool:
+        """Return whether a guest is on a target, and no other task of this controller has yet to start it there."""
+        if guest.node not in self.request.targets or not shows_no_move(guest):
+            return False
+        if guest.status == "running" or self.check:
+            return True
+        claims = Claims(self.session.clock, (node.name for node in seen.nodes))
+        return not claims.may_have(guest.vmid)
+
+    def _move_pending(self, seen: Resources) -> None:
+        began = self.session.clock.monotonic()
+        self.request, self.policy, self.warnings = read_proofs(
+            self.session, self.request, self.policy, guests=seen.guests, moving=self.pending, check=self.check
+        )
+        if self.policy.max_down:
+            # A container that is off for its move is waited for, unlike one that is down.
+            seen = InFlightReader(self.session).read(seen, (), own=self.pending).corrected(seen)
+        state = self._read_shared_state(seen)
+        guests = list(self.pending.values())
+        plan = plan_spread(
+            state, guests, self.policy, restart=self.request.mode == Mode.RESTART.value, in_order=self.is_single
+        )
+        flooding = [found.as_dict() for found in flooding_findings(plan, plan.moves, state, self.policy.judge)]
+        if state.parts and self.request.preflight != "skip":
+            # Each move is judged by these too. Printed together, similar ones take one line.
+            nodes = {*self.request.targets, *(guest.node for guest in guests)}
+            self.report.findings(
+                found.as_dict() for found in judge_cluster_scope(state, self.policy.judge, nodes, guests)
+            )
+        self.report.findings(flooding)
+        if self.check:
+            self._check_plan(plan, state, seen)
+        else:
+            self._carry_out(plan, state, began)
+        for vmid in self.pending:
+            result = self.outcomes[vmid].result
+            own = [found for found in flooding if found.get("guest", vmid) == vmid]
+            result["findings"] = [*result.get("findings", ()), *own]
+
+    def _read_shared_state(self, seen: Resources) -> ClusterState:
+        """Return the snapshot by which several guests are planned and judged. A single guest is read in its turn."""
+        request = self.request
+        if self.is_single or (request.preflight == "skip" and not request.eject):
+            return ClusterState(nodes=seen.nodes, guests=seen.guests)
+        guests = self.pending.values()
+        with_ha = {guest.node for guest in guests if guest.managed}
+        with_template = {guest.node for guest in guests if guest.template}
+        # HA may take guests along, and a template may have linked clones.
+        vmids = {guest.vmid for guest in seen.guests if guest.node in with_template}
+        vmids |= {guest.vmid for guest in seen.guests if guest.managed and guest.node in with_ha}
+        timed = self.check or any(map(request.may_restart, guests))
+        return snapshot_for_moves(self.session, seen, vmids.union(self.pending), request.targets, timed=timed)
+
+    def _check_plan(self, plan: Plan, state: ClusterState, seen: Resources) -> None:
+        """Judge each move of the plan as if those before it had been made."""
+        arriving: dict[int, str] = {}
+        following = {move.guest: move.target for move in plan.moves}
+        around = MoveContext(state, seen, arriving, judge=self.policy.judge, following=following)
+        if self.is_single:
+            around = MoveContext(None, seen, judge=self.policy.judge, timed=True)
+        for move in plan.moves:
+            request = replace(self.request, targets=(move.target, *move.others))
+            found = self._judge_without_moving(self.pending[move.guest], request, around)
+            self.outcomes[move.guest] = found
+            if found.error is None:
+                arriving[move.guest] = found.result["target"]
+            elif not self.is_single:
+                self.report.say(f"  {move.label}  cannot be migrated: {found.error.message}", "red")
+        self._take_closing_look()
+
+    def _judge_without_moving(self, guest: Guest, request: MoveRequest, around: MoveContext) -> GuestOutcome:
+        """Return the outcome in check mode, or that of a guest on its target, which a move may have left paused."""
+        start = GuestStart(guest, ran=False)
+        try:
+            decision = decide_move(self.session, replace(request, guest=str(guest.vmid)), around)
+            result = outcome.initial_result(decision)
+            self.report.findings(result["findings"])
+            if decision.moving is None:
+                result = resume_left_paused(Records(self.session), [guest], check=self.check).added_to(result)
+            else:
+                require_followed_if_restarted(decision.moving, follows=self.follows)
+                self._check_rest_of_move(decision, around.seen)
+        except MobilityError as error:
+            return GuestOutcome(error=error, start=start)
+        return GuestOutcome(result, start=None if self.check else replace(start, targets=request.targets))
+
+    def _check_rest_of_move(self, decision: MoveDecision, seen: Resources) -> None:
+        """Raise the error in which a move would end that has passed its checks. Otherwise show its cost."""
+        if decision.facts is None:
+            return
+        require_budgets(seen, self.policy, decision.guest, Mode(decision.mode))
+        try:
+            require_rights_for_way(self.session, decision.facts)
+            check_sync_and_storage_rights(self.session, self.request, decision.facts)
+        except MobilityError as error:
+            raise outcome.add_guest_location(decision, error) from None
+        if decision.cost.seconds:
+            self.report.show([decision.cost.row(decision.guest, decision.guest.node, decision.target)])
+
+    def _carry_out(self, plan: Plan, before: ClusterState, began: float) -> None:
+        """Carry out the moves of the plan, and note their outcomes."""
+        moves = self._make_executor(plan, before)
+        with closing(moves):
+            silence = self._follow(moves, began)
+            if not self.follows and moves.followers and silence is None:
+                for number, follower in moves.followers.items():
+                    result = moves.state.entries[number].decided | outcome.started_values(follower.moving)
+                    self.outcomes[follower.moving.vmid] = GuestOutcome(result)
+                return
+            moves.end_open_moves(silence)
+        self._note_outcomes(moves)
+        if self.is_single:
+            for decision in moves.decisions.values():
+                before = decision.facts.state if decision.facts is not None else before
+        arrivals = {entry.move.guest: entry.target for entry in moves.state.arrived}
+        self.thin_space = settle_thin_space(self.session, before, arrivals, self.request, report=self.report)
+        self._take_closing_look()
+        for vmid, moving in moves.ejecting.items():
+            error = self.outcomes[vmid].error
+            if error is not None and error.setback.node == moving.source:
+                error.message = " ".join([error.message, *put_discs_back(self.session, [moving])])
+        tried = (entry.move.guest for entry in moves.state.entries.values() if entry.started or entry.asked)
+        if moves.note is not None and not any(self.outcomes[vmid].error for vmid in tried):
+            with ignoring(MobilityError):
+                moves.note.close()
+
+    def _make_executor(self, plan: Plan, before: ClusterState) -> RequestedMoves:
+        state = RunState(UnsavedJournal())
+        state.begin(plan, 1, (), {})
+        view = ClusterView(self.session, self.policy, Records(self.session), read_state=self._read_shared_state)
+        view.start_with(before)
+        return RequestedMoves(
+            session=self.session,
+            lease=None,
+            state=state,
+            view=view,
+            other_runs=OtherRuns(self.session, ()),
+            limits=plan.limits,
+            request=self.request,
+            report=self.report,
+            is_single=self.is_single,
+            # The shared snapshot cannot say whether a task still runs when the guest's turn has come.
+            read_apart={vmid for vmid in self.pending if self.is_single or before.tasks_of(vmid)},
+            follows=self.follows,
+        )
+
+    def _follow(self, moves: RequestedMoves, began: float) -> TransientError | None:
+        """Poll until the moves are over or out of time. Return the outage that has ended that early, if any."""
+        clock, timeout = self.session.clock, self.request.timeout
+        try:
+            is_over = poll_until_over(moves, clock, began + timeout if timeout else None, self.report)
+            if not is_over and self.is_single:
+                # The wait before a single migration does not shorten its time.
+                for follower in list(moves.followers.values()):
+                    is_over = poll_until_over(moves, clock, follower.moving.asked_at + timeout, self.report)
+            cancels = not is_over and self.request.on_timeout == "cancel"
+            moves.finish_restarts(f"it did not end within {timeout:g} s" if cancels else "")
+        except TransientError as silence:
+            return silence
+        return None
+
+    def _note_outcomes(self, moves: RequestedMoves) -> None:
+        entries = moves.state.entries.values()
+        ran = []
+        for entry in entries:
+            is_concerned = entry.ran or (not entry.started and self.session.written.made)
+            if is_concerned and self.pending[entry.move.guest].status == "running":
+                ran.append(entry.move.guest)
+        starts = {start.guest.vmid: start for start in initial_guest_states(entries, ran)}
+        for entry in entries:
+            vmid = entry.move.guest
+            self.outcomes[vmid] = outcome_of_move(entry, starts[vmid], self.request.targets)
+
+    def _take_closing_look(self) -> None:
+        """Correct the outcomes by one last reading. A call that had nothing to do needs none."""
+        has_failed = any(found.error for found in self.outcomes.values())
+        if not (self.pending or has_failed or self.session.written.made):
+            return
+        starts = [found.start for found in self.outcomes.values() if found.start is not None]
+        ends, warnings = close_run(self.session, starts)
+        self.warnings += warnings
+        for start in starts:
+            vmid = start.guest.vmid
+            self.outcomes[vmid].add_end(start, ends[vmid], warnings if self.is_single else ())

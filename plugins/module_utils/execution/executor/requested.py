@@ -1,0 +1,283 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Carries out the moves that ``migrate`` was asked for: to the named nodes, with the given options, or not at all."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Collection
+from dataclasses import dataclass, field
+
+from ...api import read
+from ...api.errors import (
+    ApiError,
+    Blocked,
+    Locked,
+    MobilityError,
+    PermissionDenied,
+    TimedOut,
+    TransientError,
+    Unsupported,
+)
+from ...api.session import RETRY_FOR_S
+from ...common.codec import deserialize, serialize
+from ...common.ignoring import ignoring
+from ...common.quantity import format_duration
+from ...model.cluster.resources import Guest
+from ...model.moves.move import MoveFacts
+from ...model.replication.jobs import ReplicationJob
+from ...planning.placement.progress import SYNCING, WAITING, DrainMove
+from ...work.engine import WaitNotice
+from ...work.record import Lease
+from ...work.report import Row
+from ..guest.paused import note_running_guests
+from ..locate import is_node_offline
+from ..move import outcome, sync
+from ..move.follow import MoveFollower
+from ..move.handle import MoveHandle
+from ..move.prepare import MoveDecision, add_unmoved_guest_details
+from ..move.restart import make_follower
+from ..move.start import restarting_with_vm
+from ..move.way import require_rights_for_way
+from ..power.booting import why_not_ready
+from ..power.owed import OwedStarts
+from .gate import MoveGate
+from .moves import PATIENCE, TASK_PATIENCE, StepMoves
+
+LOCK_IS_TAKEN = "can't lock file '/var/lock/pve-manager/pve-migrate-"
+"""The error of a move that was requested at the same time as another move or a replication run."""
+ATTEMPTS = 5
+
+
+def require_followed_if_restarted(moving: MoveHandle, *, follows: bool) -> None:
+    """Raise :class:`Unsupported` if nobody would start the guest after its migration."""
+    if moving.restarted_by_us and not follows:
+        raise Unsupported(f"{moving.label} has to be started after its migration, so mode restart needs wait: true.")
+
+
+@dataclass
+class RequestedMoves(StepMoves):
+    """The moves of one call of ``migrate``. No plan has judged them, so nothing is written before a move is admitted.
+
+    :ivar is_single: whether the call has one guest. Its first failure is then the answer, and no other target is tried.
+    :ivar read_apart: see :class:`MoveGate`.
+    :ivar follows: whether the moves are followed to their end.
+    :ivar note: the note of the guests that ran before the first move.
+    :ivar decisions: the last decision on each guest in ``read_apart``, by VMID.
+    """
+
+    is_single: bool = False
+    read_apart: Collection[int] = ()
+    follows: bool = True
+    note: Lease | None = None
+    decisions: dict[int, MoveDecision] = field(default_factory=dict)
+    _refused_since: dict[int, float] = field(default_factory=dict)
+
+    def __post_init__(self) -> None:
+        super().__post_init__()
+        self.gate = MoveGate(
+            self.state, self.view, self.request, exact=True, read_apart=self.read_apart, follows=self.follows
+        )
+        self.queue.second_attempts.may_help = not self.is_single
+
+    @property
+    def over(self) -> bool:
+        return not self.state.open or (bool(self.followers) and not self.follows)
+
+    def poll(self) -> None:
+        """Poll the moves and the replication runs that are due, and start moves where slots are free."""
+        self._poll_followers()
+        self._poll_syncs()
+        self._poll_partners()
+        self._start_due_moves()
+
+    def rows(self) -> list[Row]:
+        rows = super().rows()
+        if self.is_single:
+            # The result of the task says the rest.
+            return [row for row in rows if row["state"] not in ("missed", "failed", "there")]
+        return rows
+
+    def end_open_moves(self, silence: TransientError | None) -> None:
+        """Give each move that is not over its error.
+
+        :param silence: the outage that ends the run; None if its time is up.
+        """
+        for number in list(self.followers):
+            self._stop_following(self.state.entries[number], self.group.items.pop(number), silence)
+        for entry in self.state.entries.values():
+            if entry.open:
+                entry.error = entry.error or self._not_started_error(entry, silence)
+
+    def _stop_following(self, entry: DrainMove, follower: MoveFollower, silence: TransientError | None) -> None:
+        try:
+            if silence is None:
+                outcome.handle_timeout(follower, self.request.timeout, self.request.on_timeout == "cancel")
+        except TransientError as error:
+            silence = error
+        except MobilityError as error:
+            return self._fail(entry, error)
+        return self._handle_end(entry, follower, silence)
+
+    def _not_started_error(self, entry: DrainMove, silence: TransientError | None) -> MobilityError:
+        what = f"{entry.move.label} was not migrated"
+        if silence is not None:
+            return type(silence)(f"{what}: {silence.message.rstrip('.')}. Run this again.")
+        why = entry.why.rstrip(".") or "other migrations came first"
+        waited = format_duration(self.request.timeout)
+        error = TimedOut(f"{what} within {waited}: {why}. Run this again, or raise timeout.")
+        if entry.stage == SYNCING and entry.job is not None:
+            error.details["job"] = entry.job["id"]
+        return error
+
+    # ------------------------------------------------------------ beginning
+
+    def _has_arrived(self, entry: DrainMove, guest: Guest) -> bool:
+        # Another task may have brought the guest there, and has yet to start it. The gate waits for that.
+        was_tried = entry.asked or bool(entry.failed)
+        return was_tried and guest.node in self.request.targets and super()._has_arrived(entry, guest)
+
+    def _try_to_start(self, entry: DrainMove, targets: tuple[str, ...]) -> None:
+        decision = self.decisions.get(entry.move.guest)
+        if decision is not None and (why := self._why_still_busy(decision)):
+            self._postpone(entry, why, TASK_PATIENCE)
+        else:
+            super()._try_to_start(entry, targets)
+
+    def _why_still_busy(self, decision: MoveDecision) -> str:
+        """Return what a move that was admitted before still waits for. That is cheaper than another snapshot."""
+        if decision.facts is None or decision.moving is None:
+            return ""
+        with ignoring(ApiError):
+            if decision.facts.replication and any(
+                job.running for job in read.replication_jobs(self.session, decision.guest)
+            ):
+                return f"the replication of {decision.guest.label} is running"
+            return why_not_ready(self.session, restarting_with_vm(self.session, decision.moving, decision.partners))
+        return ""
+
+    def _start(self, entry: DrainMove, decision: MoveDecision) -> None:
+        guest, moving, facts = decision.guest, decision.moving, decision.facts
+        entry.decided = outcome.initial_result(decision)
+        if moving is None:
+            return self._found_elsewhere(entry, guest, {"state": "there", "node": guest.node, "target": guest.node})
+        if guest.vmid in self.read_apart:
+            self.decisions[guest.vmid] = decision
+        self.report.findings(entry.decided["findings"])
+        try:
+            require_followed_if_restarted(moving, follows=self.follows)
+            if facts is not None:
+                require_rights_for_way(self.session, facts)
+                self._request_sync(entry, decision, facts)
+        except MobilityError as error:
+            return self._handle_failed_request(entry, decision, error)
+        if entry.stage == SYNCING:
+            return None
+        if self.note is None and self.follows:
+            guests = (self.view.guest(item.move.guest) for item in self.state.entries.values())
+            self.note = note_running_guests(self.session, filter(None, guests))
+        return super()._start(entry, decision)
+
+    def _before_request(self, entry: DrainMove, decision: MoveDecision) -> None:
+        self.report.findings(entry.decided["findings"])
+
+    def _make_follower(self, moving: MoveHandle) -> MoveFollower:
+        if self.is_single:
+            return make_follower(OwedStarts(self.view.records), moving, inside=self.request.proofs.inside)
+        return super()._make_follower(moving)
+
+    def _postpone(self, entry: DrainMove, why: str, patience: float = PATIENCE) -> None:
+        if patience == TASK_PATIENCE and self.request.timeout:
+            patience = math.inf
+        super()._postpone(entry, why, patience)
+
+    # ------------------------------------------------------------ the replica on the target
+
+    def _request_sync(self, entry: DrainMove, decision: MoveDecision, facts: MoveFacts) -> None:
+        """Have an old replica on the target updated, once. The move is judged again afterwards."""
+        if entry.synced or self.request.sync_first is False:
+            return
+        now = self.view.cluster_time(facts.guest.node) if facts.replication else 0
+        job = sync.job_to_sync(self.request, facts.guest, decision.target, facts.replication, now or 0)
+        if job is None:
+            return
+        try:
+            sync.request_sync(self.session, job)
+        except PermissionDenied as refusal:
+            if self.request.sync_first:
+                raise
+            # Nobody asked for it; the move only has more left to copy.
+            decision.findings.append(sync.not_synced_finding(facts, job, refusal))
+            return
+        self.report.say(f"  {facts.guest.label}  updating the copy on {job.target} (runs start at full minutes) …")
+        why = f"replication job {job.id} has yet to update the copy on {job.target}"
+        self.state.change(entry, stage=SYNCING, job=serialize(job), synced=True, why=why)
+        self._notices[entry.move.id] = WaitNotice(self.session.clock, self.session.clock.monotonic())
+
+    def _poll_syncs(self) -> None:
+        """Put moves back in the queue whose replica is updated, and fail those whose replication run has failed."""
+        now = self.session.clock.monotonic()
+        for entry in self.state.entries.values():
+            if entry.stage != SYNCING or entry.not_before > now:
+                continue
+            job = deserialize(ReplicationJob, entry.job)
+            try:
+                if sync.has_synced(self.session, job):
+                    self.state.change(entry, stage=WAITING, why="")
+                    del self._notices[entry.move.id]
+                    continue
+                sync.require_target_online(self.session, job)
+            except TransientError as error:
+                if is_node_offline(self.session, job.source):
+                    self._fail(entry, error)
+            except MobilityError as error:
+                self._handle_failure(entry, error, (job.target,))
+            entry.not_before = now + sync.POLL
+            self._notices[entry.move.id].waiting_for(f"replication job {job.id} to update the copy on {job.target}")
+
+    # ------------------------------------------------------------ failing
+
+    def _handle_refusal(self, entry: DrainMove, guest: Guest, targets: tuple[str, ...], error: MobilityError) -> None:
+        add_unmoved_guest_details(error, guest)
+        node = self.view.seen().node(guest.node)
+        is_offline = node is not None and node.status == "offline"
+        may_pass = isinstance(error, TransientError) and not is_offline
+        if not self.is_single and (may_pass or isinstance(error, Blocked)):
+            super()._handle_refusal(entry, guest, targets, error)
+        elif may_pass and guest.vmid in self.decisions and self._may_ask_again(entry):
+            self._postpone_without_limit(entry, error.message)
+        else:
+            self._handle_failure(entry, error, targets)
+
+    def _may_ask_again(self, entry: DrainMove) -> bool:
+        """Return whether a move that was admitted once is still tried after a refusal that may pass."""
+        now = self.session.clock.monotonic()
+        return now - self._refused_since.setdefault(entry.move.id, now) <= RETRY_FOR_S
+
+    def _handle_failed_request(self, entry: DrainMove, decision: MoveDecision, error: MobilityError) -> None:
+        if isinstance(error, Locked | TransientError) and self._may_ask_again(entry):
+            # The next check shows whose lock it is. It may be that of the same migration.
+            self.state.change(entry, asked=False)
+            self._postpone_without_limit(entry, error.message)
+        else:
+            self._handle_failure(entry, outcome.add_guest_location(decision, error), (decision.target,))
+
+    def _handle_end(self, entry: DrainMove, follower: MoveFollower, error: MobilityError | None) -> None:
+        if isinstance(error, TransientError):
+            self._fail(entry, outcome.lost_contact_error(follower, error))
+        else:
+            super()._handle_end(entry, follower, error)
+
+    def _was_overtaken(self, entry: DrainMove, moving: MoveHandle, error: MobilityError) -> bool:
+        attempts = self._overtaken[entry.move.id] + 1
+        return LOCK_IS_TAKEN in error.message and attempts < ATTEMPTS and not error.setback.left_off
+
+    def _handle_failure(self, entry: DrainMove, error: MobilityError, targets: tuple[str, ...] = ()) -> None:
+        if self.is_single:
+            self._fail(entry, error)
+        else:
+            super()._handle_failure(entry, error, targets)
+
+    def _fail(self, entry: DrainMove, error: MobilityError) -> None:
+        entry.error = error
+        self._give_up(entry, error.message)
