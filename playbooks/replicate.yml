@@ -25,6 +25,7 @@
 #   wait_for_sync (true): wait until each copy has all disks
 #   repair (false): repair failing jobs, and set old volumes aside
 #   discard: the guest's ID or name, to delete those volumes instead (list)
+#   accept: space-headroom allows a first copy that fills its pool (list)
 #   sync_timeout (1h): how long to wait; 0 means no limit. The copies continue after that.
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Replicate a guest
@@ -41,6 +42,7 @@
           wait_for_sync: true
           repair: false
           discard: []
+          accept: []
           sync_timeout: 1h
       register: variables
 
@@ -53,6 +55,7 @@
         wait_for_sync: "{{ variables.given.wait_for_sync }}"
         repair: "{{ variables.given.repair }}"
         discard: "{{ variables.given.discard }}"
+        accept: "{{ variables.given.accept }}"
         timeout: "{{ variables.given.sync_timeout }}"
       register: replicated
 

@@ -14,7 +14,7 @@ from pve_lab.pve.node import Node
 from pve_lab.pve.pmxcfs import Pmxcfs
 
 ETC = "/etc/pve/"
-_EDIT = re.compile(r"/(?P<drop>[^/]+)/d|(?:1,/(?P<end>[^/]+)/)?s/(?P<old>[^/]+)/(?P<new>[^/]*)/")
+_EDIT = re.compile(r"/(?P<drop>[^/]+)/d|(?:(?:1|/(?P<start>[^/]+)/),/(?P<end>[^/]+)/)?s/(?P<old>[^/]+)/(?P<new>[^/]*)/")
 
 
 @shell_command("ping")
@@ -85,7 +85,10 @@ def move_shared(cluster: Cluster, node: Node, source: str, target: str, *, copy:
 
 
 def edit_shared(cluster: Cluster, node: Node, words: list[str]) -> None:
-    """``sed -i -E`` with the scripts ``-e /OLD/d``, ``-e s/OLD/NEW/`` and ``-e 1,/END/s/OLD/NEW/``."""
+    """``sed -i -E`` with the scripts ``-e /OLD/d``, ``-e s/OLD/NEW/`` and ``-e 1,/END/s/OLD/NEW/``.
+
+    ``/START/`` may stand for the 1, if only one line matches it.
+    """
     if "-e" not in words:
         words = ["-e", *words[-2:]]
     lines = _text(cluster, "sed", words[-1]).splitlines(keepends=True)
@@ -95,7 +98,10 @@ def edit_shared(cluster: Cluster, node: Node, words: list[str]) -> None:
         if script["drop"]:
             lines = [line for line in lines if not re.search(script["drop"], line)]
             continue
-        ends = (n for n, line in enumerate(lines[1:], 2) if script["end"] and re.search(script["end"], line))
+        starts = (n for n, line in enumerate(lines) if re.search(script["start"] or "", line))
+        start = next(starts, len(lines))
+        later = enumerate(lines[start + 1 :], start + 2)
+        ends = (n for n, line in later if script["end"] and re.search(script["end"], line))
         end = next(ends, len(lines))
-        lines[:end] = [re.sub(script["old"], script["new"], line, count=1) for line in lines[:end]]
+        lines[start:end] = [re.sub(script["old"], script["new"], line, count=1) for line in lines[start:end]]
     cluster.write(node, words[-1].removeprefix(ETC), "".join(lines))

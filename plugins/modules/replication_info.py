@@ -201,7 +201,7 @@ orphans:
   elements: str
   sample: []
 removing:
-  description: IDs of jobs that are being removed.
+  description: IDs of jobs that are being removed. One whose removal is stuck is also in RV(jobs).
   returned: success
   type: list
   elements: str

@@ -129,6 +129,12 @@ options:
     type: list
     elements: str
     version_added: 1.3.0
+  accept:
+    description: V(space-headroom) allows a first copy that fills the pool on its target.
+    type: list
+    elements: str
+    default: []
+    version_added: 1.7.0
   wait:
     description:
       - Whether to wait for removals and copies. An old copy that is needed until a new one is complete is only removed
@@ -280,6 +286,7 @@ SPEC = spec(
     sync_now={"type": "bool", "default": False},
     repair={"type": "bool", "default": False},
     discard={"type": "list", "elements": "str"},
+    accept={"type": "list", "elements": "str", "default": []},
     wait={"type": "bool", "default": True},
     timeout={"type": "str", "default": "1h"},
     **FOLLOW,

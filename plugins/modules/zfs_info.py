@@ -134,7 +134,9 @@ receivers:
   elements: dict
   sample: [{disk: vm-104-disk-0, dataset: rpool/data/vm-104-disk-0, pids: [2616, 2638], age_s: 412}]
 guests:
-  description: Guests of O(guests_of), with the configuration lines that decide where they can start.
+  description:
+    - Guests of O(guests_of), with the configuration lines that decide where they can start.
+    - C(config) includes pending changes, except those of disks. A guest with such changes also has C(pending).
   returned: success
   type: list
   elements: dict

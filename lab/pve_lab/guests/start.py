@@ -295,6 +295,8 @@ def _memory(cluster: Cluster, node: Node, vmid: int, config: GuestConfig) -> Non
         entry = cluster.guest(other.vmid)
         if entry is not None and other.vmid != vmid:
             taken += pages_of(cluster, other, guest_memory(cluster.config(entry), entry.type)).held
+    if config.current.get("hugepages") and wanted + taken > node.memory:
+        raise Die("start failed: hugepage allocation failed")
     if wanted > node.memory or memory_used(cluster, vmid, wanted) + taken > node.memory + node.swap:
         raise StartFailure(QEMU_EXITED, "kvm: cannot set up guest memory 'pc.ram': Cannot allocate memory")
 

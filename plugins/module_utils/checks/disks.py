@@ -7,7 +7,6 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 
-from ..common.propstring import natural_sort_key
 from ..common.quantity import format_count, format_size
 from ..model.moves.disk_move import DiskMove
 from ..model.replication.jobs import ReplicationJob
@@ -15,7 +14,7 @@ from ..model.replication.replica_failure import load_key_command
 from ..model.software.release import format_version
 from ..model.storage.disk import DiskKind, is_foreign, owner_of, volume_name
 from ..model.storage.storage_types import ZFS
-from ..model.storage.storages import DISK_CONTENT, StorageStatus, accepted_disk_content
+from ..model.storage.storages import DISK_CONTENT, accepted_disk_content
 from ..model.zfs.zfs_space import SpaceNeed
 from . import disk_size, formats, receiving_pool, snapshot_support, sources, thin_pools, zfs
 from .devices import TPM_ADDRESS_SINCE
@@ -80,13 +79,11 @@ def check_each_disk(moves: Sequence[DiskMove]) -> Iterator[Finding]:
 
     A disk that only gets another ID of its storage is not copied, and has other risks.
     """
-    of_new_id = (check_same_storage, check_disk_snapshots, check_disk_replication, check_protected_container)
+    of_new_id = (check_same_storage, check_disk_snapshots, check_protected_container)
     of_copy = (
         check_live_disk_move,
         disk_size.check_size_for_disk_move,
         check_disk_snapshots,
-        check_disk_replication,
-        check_kept_source,
         check_disk_clones,
         check_foreign_snapshots,
         check_disk_encryption,
@@ -401,63 +398,27 @@ def check_foreign_snapshots(move: DiskMove) -> Iterator[Finding]:
     return sources.check_source_snapshots(move.guest, move.disk, move.foreign_snapshots)
 
 
-def check_disk_replication(move: DiskMove) -> Iterator[Finding]:
-    """Report a replicated disk that leaves ZFS, goes to a storage that a target lacks, or loses its replicas."""
-    jobs = [job for job in move.jobs if job.removing is None]
-    disk, place = move.disk, move.target
-    # A disk that comes from shared storage becomes a part of the jobs.
-    concerns_jobs = move.source is not None and (move.source.type == ZFS or (move.source.shared and not place.shared))
-    if not jobs or not concerns_jobs or not disk.replicable:
-        return
-    missing = sorted({job.target for job in jobs if not place.on(job.target)}, key=natural_sort_key)
-    if place.type == ZFS and not missing:
-        yield from _check_replica_lost(move, jobs)
-        return
-    listed = ", ".join(job.id for job in jobs)
-    if place.type == ZFS:
-        why = f"{place.id} is not available on {', '.join(missing)}, where its replicas are"
-    elif place.shared:
-        why = f"on {place.id} ({place.type}, shared) it would no longer be replicated"
-    else:
-        why = f"{place.id} is of type {place.type}, so the next run of {listed} would fail"
-    yield REPLICATION.found(
-        f"{disk.key} of {move.guest.label} is replicated ({listed}), and {why}",
-        "remove the job when all disks are on shared storage" if place.shared else None,
-        severity=Severity.WARN if place.shared else None,
-        storage=place.id,
-        jobs=[job.id for job in jobs],
-        type=place.type,
-    )
-
-
-def check_kept_source(move: DiskMove) -> Iterator[Finding]:
-    """Report a kept source that jobs cannot copy. As an unused disk, it loses its ``replicate=0``."""
-    jobs = [job for job in move.jobs if job.removing is None]
-    disk, source = move.disk, move.source
-    if not jobs or move.delete or disk.replicate or source is None or source.shared:
-        return
-    if source.type != ZFS or not all(source.on(job.target) for job in jobs):
-        listed = ", ".join(job.id for job in jobs)
-        yield REPLICATION.found(
-            f"the source of {disk.key} of {move.guest.label} would stay on {source.id} as an unused disk, without"
-            f" replicate=0, so the next run of {listed} would fail",
-            "set delete: true",
-            storage=source.id,
-            jobs=[job.id for job in jobs],
-            type=source.type,
-        )
-
-
-def _check_replica_lost(move: DiskMove, jobs: Sequence[ReplicationJob]) -> Iterator[Finding]:
-    """Report that a moved disk has no replica until it is copied again in full.
+def check_replica_lost(move: DiskMove, jobs: Sequence[ReplicationJob]) -> Iterator[Finding]:
+    """Report that a moved disk has no replica on shared storage, or until it is copied again in full.
 
     A replica belongs to a volume ID. Its node deletes it also if the new ID means the same dataset.
     """
     disk, old = move.disk, move.disk.storage
     names = [job.id for job in jobs if not (move.renamed and job.disabled)]
-    if not names or move.source is None or move.source.type != ZFS:
+    if not names or move.source is None or move.source.type != ZFS or not disk.replicable:
         return
     listed = ", ".join(names)
+    if move.target.shared:
+        yield REPLICATION.found(
+            f"{disk.key} of {move.guest.label} is replicated ({listed}), and on {move.target.id} ({move.target.type},"
+            " shared) it would no longer be replicated",
+            "remove the job when all disks are on shared storage",
+            severity=Severity.WARN,
+            storage=move.target.id,
+            jobs=names,
+            type=move.target.type,
+        )
+        return
     if move.renamed:
         harm = f"the next run of {listed} deletes the replica of {disk.key} of {move.guest.label}"
         remedy = f"disable {listed} until the storage ID {old} is removed, as the playbook apply does"
@@ -520,8 +481,9 @@ def check_target_pool(moves: Sequence[DiskMove]) -> Iterator[Finding]:
             yield key_not_loaded_finding(place.id, guest.node, root)
         keys = ", ".join(move.disk.key for move in copied)
         what = f"the move of {keys} of {guest.label}"
-        status = StorageStatus(
-            place.id, guest.node, total=place.total, avail=place.avail, health=place.health, metadata=place.metadata
-        )
+        status = place.status_on(guest.node)
         need = SpaceNeed.total(move.needs for move in copied)
-        yield from receiving_pool.judge_pool(status, place.thin_pool, need, what)
+        for found in receiving_pool.judge_pool(status, place.thin_pool, need, what, is_thin=place.can.thin != "never"):
+            # What does not fit at all has its own finding.
+            if found.id != HEADROOM.id or need.least <= place.avail:
+                yield found

@@ -14,6 +14,7 @@ from ..model.moves.disk_move import DiskMove
 from ..model.moves.move import MoveFacts
 from ..model.moves.shutdown import GuestShutdown
 from . import (
+    afterwards,
     blocking,
     capacity,
     condition,
@@ -174,6 +175,7 @@ DISKS_CHANGE_STORAGE: Effect[Sequence[DiskMove]] = Effect(
         disks.check_ha_rebalancing,
         protection.check_offsite_for_disk_moves,
         disks.check_each_disk,
+        afterwards.check_state_after_disk_moves,
         disks.check_disk_space,
         disks.check_target_pool,
     ]

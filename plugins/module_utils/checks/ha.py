@@ -43,7 +43,7 @@ STOPS = Kind("ha-would-stop", Severity.BLOCK)
 STUCK = Kind("ha-stuck", Severity.BLOCK)
 
 _IRRELEVANT_TO_RETRIES = frozenset(
-    {"guest-locked", "task-running", "replica-missing", "memory", "space", "cloudinit-name"}
+    {"guest-locked", "task-running", "replica-missing", "memory", "space", "space-headroom", "cloudinit-name"}
 )
 """Findings that a move in progress causes itself, or that do not stop the HA manager."""
 _CAUSES = {

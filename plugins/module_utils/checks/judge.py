@@ -10,13 +10,15 @@ from dataclasses import replace
 from types import ModuleType
 
 from ..model.moves.disk_move import DiskMove
-from ..model.moves.move import MoveFacts
+from ..model.moves.move import Mode, MoveFacts
 from ..model.moves.shutdown import GuestShutdown
 from . import (
     absent_disks,
+    afterwards,
     backup,
     capacity,
     cluster,
+    cluster_faults,
     condition,
     corosync_link,
     cpu,
@@ -86,7 +88,7 @@ SCOPE_CHECKS: tuple[ScopeCheck, ...] = (
     replication_jobs.check_rate_limits,
     backup.replicated_without_backup,
     shared_flag.check_shared_mountpoints,
-    storage.check_inactive_storages,
+    cluster_faults.check_cluster_faults,
     storage.check_duplicate_storages,
     storage_ids.check_pools_with_several_ids,
     strays.check_leftover_disks,
@@ -160,8 +162,21 @@ def judge_shutdown(shutdown: GuestShutdown | None) -> list[Finding]:
 
 def _judge_single_move(move: MoveFacts) -> Iterator[Finding]:
     """Yield the findings for the move of one guest without its partners."""
-    yield from _judge_effect(move, GUEST_CHANGES_NODE)
+    found = list(_judge_effect(move, GUEST_CHANGES_NODE))
+    yield from found
     yield from judge_shutdown(move.shutdown)
+    if move.config is not None and move.config.next_start is not None:
+        yield from _judge_next_start(move, found)
+
+
+def _judge_next_start(move: MoveFacts, known: Sequence[Finding]) -> Iterator[Finding]:
+    """Warn of pending changes with which the guest could not start on its target, although it arrives there."""
+    at_start = judge_start(replace(move, mode=Mode.RESTART))
+    for found in afterwards.new_findings(known, at_start):
+        if found.severity is Severity.BLOCK:
+            message = f"at its next start, with its pending changes, {found.message}"
+            remedy = f"revert those changes, or provide what they need on {move.target.name}"
+            yield replace(found, message=message, remedy=remedy, severity=Severity.WARN)
 
 
 def _judge_effect(move: MoveFacts, effect: Effect[MoveFacts]) -> Iterator[Finding]:
@@ -205,7 +220,7 @@ def disk_kinds() -> dict[str, Kind]:
     """Return every kind of finding about moves of disks to another storage, by ID."""
     modules = [disks, *(sys.modules[check.__module__] for check in GUEST_IS_SHUT_DOWN.checks)]
     kinds = [kind for module in modules for kind in _kinds_of(module)]
-    return {kind.id: kind for kind in (*kinds, sources.IN_USE)}
+    return {kind.id: kind for kind in (*kinds, sources.IN_USE, *afterwards.KINDS)}
 
 
 def import_kinds() -> dict[str, Kind]:

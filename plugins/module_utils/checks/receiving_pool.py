@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from ..common.quantity import format_size
 from ..model.cluster.thresholds import Thresholds
 from ..model.storage.storages import Storage, StorageStatus
 from ..model.zfs.zfs_space import SpaceNeed
@@ -28,6 +29,8 @@ UNHEALTHY = Kind(
     plan_remedy="repair the pool first (zpool status)",
 )
 DEFAULT_HEADROOM = Thresholds().storage_headroom
+_FULL_BYTES = 32 * 2**30
+"""A pool with less free space than this and than one per cent is as good as full."""
 
 
 def thin_pool_of(storage: Storage | None) -> str | None:
@@ -46,7 +49,13 @@ def usable_bytes(total: int, avail: int, headroom: float) -> int:
 
 
 def judge_pool(
-    pool: StorageStatus, thin_pool: str | None, need: SpaceNeed, what: str, headroom: float = DEFAULT_HEADROOM
+    pool: StorageStatus,
+    thin_pool: str | None,
+    need: SpaceNeed,
+    what: str,
+    headroom: float = DEFAULT_HEADROOM,
+    *,
+    is_thin: bool = True,
 ) -> Iterator[Finding]:
     """Report a pool that receives data and is unhealthy, lacks metadata, or would be left with too little free space.
 
@@ -55,6 +64,7 @@ def judge_pool(
     :param need: the space for all that the same work brings to the pool. If that may not fit, the caller reports the
         shortage instead of the headroom.
     :param what: words for the work that brings the data, such as ``the move of 100 web``.
+    :param is_thin: whether the volumes that are there need free space to write.
     """
     where = f"storage {pool.storage} on {pool.node}"
     if is_unhealthy(pool.health):
@@ -70,12 +80,24 @@ def judge_pool(
         # The metadata of a pool that is nearly empty is mostly overhead, and does not grow with its data.
         growth = 1 + need.least / used if 10 * used > pool.total else 1.0
         yield from judge_metadata(pool.storage, pool.node, thin_pool, pool.metadata, growth)
-    if not pool.total or need.shortage(pool.avail):
-        return
-    if need.lasting > usable_bytes(pool.total, pool.avail, headroom):
-        left = 100 * max(0, pool.avail - need.lasting) // pool.total
+    if is_thin and _is_filled(pool, need):
+        left = format_size(max(0, pool.avail - need.least))
         yield HEADROOM.found(
-            f"{where} would only have {left} per cent free after {what}, less than {headroom:g}",
+            f"{where} would be full after {what}, with {left} of {format_size(pool.total)} free, and that stops the"
+            " guests and replicas there",
+            f"{HEADROOM.remedy}. To take the risk, set accept={HEADROOM.id}",
+            severity=Severity.BLOCK,
+            node=pool.node,
+            storage=pool.storage,
+            needed=need.least,
+            free=pool.avail,
+            total=pool.total,
+            headroom=headroom,
+        )
+    elif pool.total and not need.shortage(pool.avail) and need.lasting > usable_bytes(pool.total, pool.avail, headroom):
+        percent = 100 * max(0, pool.avail - need.lasting) // pool.total
+        yield HEADROOM.found(
+            f"{where} would only have {percent} per cent free after {what}, less than {headroom:g}",
             node=pool.node,
             storage=pool.storage,
             needed=need.lasting,
@@ -83,3 +105,10 @@ def judge_pool(
             total=pool.total,
             headroom=headroom,
         )
+
+
+def _is_filled(pool: StorageStatus, need: SpaceNeed) -> bool:
+    """Return whether the data is known to fill a pool that holds other data."""
+    margin = min(_FULL_BYTES, pool.total // 100)
+    holds_data = pool.total - pool.avail > margin
+    return need.least > 0 and holds_data and pool.avail - need.least < margin

@@ -71,10 +71,16 @@ def judge_guest(departure: Departure, source: ClusterFacts, target: ClusterFacts
     if stopping or guest.hastate in ("error", "fence", "migrate", "recovery", "relocate"):
         yield HA_BUSY.found(f"{guest.label} has the HA state {guest.hastate}")
     for job in source.state.jobs_of(guest.vmid):
-        if job.target in source.state.offline and job.removing != "local":
+        if job.removing == "local":
+            continue
+        keep = f"pvesr delete {job.id} --keep 1"
+        if source.state.node(job.target) is None:
+            message = f"replication job {job.id} of {guest.label} goes to {job.target}, which has left the cluster"
+            yield REPLICA_OFFLINE.found(message, f"remove it first: {keep}")
+        elif job.target in source.state.offline:
             yield REPLICA_OFFLINE.found(
                 f"replication job {job.id} of {guest.label} cannot be removed while {job.target} is offline",
-                f"bring {job.target} back, or leave the replica there: pvesr delete {job.id} --keep 1",
+                f"bring {job.target} back, or leave the replica there: {keep}",
             )
 
 

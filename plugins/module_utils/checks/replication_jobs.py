@@ -83,27 +83,24 @@ def check_replication_jobs(scope: Scope) -> Iterator[Finding]:
                 yield from _check_replica_usable_by_ha(scope, guest, job)
                 yield from check_replica_gaps(scope.state, guest, job, scope.state.replication_jobs)
                 if replica.synced_at == 0 and not replica.blocking:
-                    yield from check_first_copy_space(scope.state, guest, job.target, {})
+                    yield from _check_first_copy_space(scope.state, guest, job.target, {})
             elif job.removing == "full":
                 yield from _check_removal_can_end(scope.state, guest, job)
 
 
 def _check_removal_can_end(state: ClusterState, guest: Guest, job: ReplicationJob) -> Iterator[Finding]:
-    """Report a job that cannot be removed, because its copy is on a node that is offline or gone."""
-    node = state.node(job.target)
-    if node is not None and node.online:
-        return
-    keep = "remove it with replication_job, state: absent and cleanup: keep"
-    yield FAILING.found(
-        f"replication job {job.id} of {guest.label} is marked for removal, but {job.target}"
-        f" {'has left the cluster' if node is None else f'is {node.status}'}",
-        keep if node is None else f"bring {job.target} back, or {keep}",
-        guest=guest.vmid,
-        node=job.target,
-        job=job.id,
-        error=job.error,
-        fail_count=job.fail_count,
-    )
+    """Report a job whose removal does not end by itself."""
+    failure = judge_replica(state, job).failure
+    if failure is not None:
+        yield FAILING.found(
+            f"replication job {job.id} of {guest.label} is marked for removal, but {failure.cause}",
+            failure.cure,
+            guest=guest.vmid,
+            node=job.target,
+            job=job.id,
+            error=job.error,
+            fail_count=job.fail_count,
+        )
 
 
 def _check_job_interval(scope: Scope, guest: Guest, job: ReplicationJob) -> Iterator[Finding]:
@@ -129,11 +126,15 @@ def _check_job_interval(scope: Scope, guest: Guest, job: ReplicationJob) -> Iter
 def _check_job_can_run(scope: Scope, guest: Guest, job: ReplicationJob) -> Iterator[Finding]:
     """Report unsupported disks and missing storages that keep an existing job from running."""
     what = f"replication job {job.id} of {guest.label} to {job.target} cannot run"
-    for item in (
-        *check_unsupported_disks(scope.state, guest),
-        *check_replica_storages(scope.state, guest, job.target, scope.zfs),
-    ):
+    for item in job_obstacles(scope.state, guest, job.target, scope.zfs):
         yield replace(item, message=f"{what}: {item.message}", evidence={"job": job.id, **item.evidence})
+
+
+def job_obstacles(
+    state: ClusterState, guest: Guest, target: str, zfs: Mapping[str, ZfsFacts] | None = None
+) -> list[Finding]:
+    """Return the findings for which each run of a job to the target fails."""
+    return [*check_unsupported_disks(state, guest), *check_replica_storages(state, guest, target, zfs or {})]
 
 
 def check_replica_gaps(
@@ -209,7 +210,17 @@ def check_old_volumes(guest: Guest, replica: Replica, replicas: Sequence[str]) -
     )
 
 
-def check_first_copy_space(
+def check_first_copy(
+    state: ClusterState, guest: Guest, target: str, taken: dict[tuple[str, str], SpaceNeed]
+) -> list[Finding]:
+    """Return all findings about the pools between which a new replica is copied.
+
+    :param taken: see :func:`_check_first_copy_space`.
+    """
+    return [*_check_first_copy_space(state, guest, target, taken), *_check_receiving_pools(state, guest, target, taken)]
+
+
+def _check_first_copy_space(
     state: ClusterState, guest: Guest, target: str, taken: dict[tuple[str, str], SpaceNeed]
 ) -> Iterator[Finding]:
     """Report a lack of space for a new replica, on the source or the target.
@@ -250,13 +261,12 @@ def check_first_copy_space(
             )
 
 
-def check_receiving_pools(
+def _check_receiving_pools(
     state: ClusterState, guest: Guest, target: str, taken: Mapping[tuple[str, str], SpaceNeed]
 ) -> Iterator[Finding]:
-    """Warn of the health and the headroom of the pools that get a new replica.
+    """Report the health and the headroom of the pools that get a new replica.
 
-    :param taken: the space that all new replicas need, by node and pool, as :func:`check_first_copy_space` has summed
-        it.
+    :param taken: the space that all new replicas need, by node and pool, including this one.
     """
     for name in sorted({str(disk.storage) for disk in replicated_disks(state, guest.vmid)}):
         status, storage = state.storage_on(name, target), state.storage(name)

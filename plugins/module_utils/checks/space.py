@@ -67,10 +67,13 @@ def check_move_space(move: MoveFacts) -> Iterator[Finding]:
             together += _space_needed_by_others(move, name, usable - need.space.most)
         shortages = list(_check_shortages(move, pool, need, together))
         yield from shortages
-        thin_pool = thin_pool_of(move.state.storage(name))
+        storage = move.state.storage(name)
+        is_thin = storage is None or storage.can.thin != "never"
+        headroom = move.thresholds.storage_headroom
         what = f"the migration of {move.guest.label}"
-        for found in judge_pool(pool, thin_pool, together, what, move.thresholds.storage_headroom):
-            if not shortages or found.id != HEADROOM.id:
+        for found in judge_pool(pool, thin_pool_of(storage), together, what, headroom, is_thin=is_thin):
+            says_more = all(found.severity.rank < shortage.severity.rank for shortage in shortages)
+            if says_more or found.id != HEADROOM.id:
                 yield found
 
 

@@ -8,7 +8,6 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from ..model.cluster.resources import Node
 from ..model.moves.discs import inserted_images, why_disc_stays
 from ..model.moves.move import Mode, MoveFacts
 from ..model.moves.volume_transfer import VolumeTransfer
@@ -247,15 +246,25 @@ def _check_on_target(move: MoveFacts, storage: Storage, use: _StorageUse) -> Ite
         yield _not_on_target_finding(move, storage.id, _DISABLED if storage.disabled else "not available on", use.keys)
         return
     yield from _check_content_types(move, storage, use)
-    if use.used and _is_inactive(move.state, storage, target):
+    status = move.state.storage_on(storage.id, target.name)
+    if status is not None and not status.active and target.online and use.used:
         needed = use.copied or move.mode is not Mode.OFFLINE
         yield INACTIVE.found(
             f"storage {storage.id} is not active on {target.name}, but {move.guest.label} needs it for {use.listed}",
-            _remedy_for_inactive(storage, "the target"),
+            remedy_for_inactive(move.state, storage.id, target.name),
             severity=Severity.BLOCK if needed else Severity.WARN,
             node=target.name,
             storage=storage.id,
         ).unsure(MAYBE_SLOW)
+
+
+def remedy_for_inactive(state: ClusterState, name: str, node: str) -> str:
+    """Return what to do about a storage that is enabled on a node, but not active."""
+    remedy = f"check on {node} why the storage is not available (pvesm status)"
+    storage = state.storage(name)
+    if storage is not None and not storage.shared:
+        remedy += ", or restrict it to the nodes that have it"
+    return remedy
 
 
 _WHAT = {"images": "VM disks", "rootdir": "container volumes", "iso": "ISO images"}
@@ -274,34 +283,6 @@ def _check_content_types(move: MoveFacts, storage: Storage, use: _StorageUse) ->
             needed=wanted,
             content=sorted(storage.content),
         )
-
-
-def check_inactive_storages(scope: Scope) -> Iterator[Finding]:
-    """Report storages with disks that are not active on a node. The checks of a move report its own target."""
-    state = scope.state
-    if scope.only_guests is not None:
-        return
-    used = {disk.storage for config in state.guest_configs for disk in config.disks if disk.kind is not DiskKind.CDROM}
-    for storage in (item for item in state.storages if item.id in used):
-        for node in scope.nodes():
-            if storage.on(node.name) and _is_inactive(state, storage, node):
-                yield INACTIVE.found(
-                    f"storage {storage.id} is not active on {node.name}, so its guests cannot start there",
-                    _remedy_for_inactive(storage, node.name),
-                    severity=Severity.WARN,
-                    node=node.name,
-                    storage=storage.id,
-                )
-
-
-def _is_inactive(state: ClusterState, storage: Storage, node: Node) -> bool:
-    status = state.storage_on(storage.id, node.name)
-    return status is not None and not status.active and node.online
-
-
-def _remedy_for_inactive(storage: Storage, where: str) -> str:
-    if_by_design = "" if storage.shared else ", or restrict it to the nodes that have it"
-    return f"check on {where} why the storage is not available (pvesm status){if_by_design}"
 
 
 def check_duplicate_storages(scope: Scope) -> Iterator[Finding]:

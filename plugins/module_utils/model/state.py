@@ -326,6 +326,12 @@ class ClusterState:
         """Return the state in which no guest counts for less than its bytes in ``sizes``."""
         return replace(self, guests=with_least_memory(self.guests, sizes))
 
+    def at_next_start(self) -> ClusterState:
+        """Return the state with the pending changes of all guests applied, as a start on any node does."""
+        if not any(config.next_start for config in self.guest_configs):
+            return self
+        return replace(self, guest_configs=tuple(config.after_restart for config in self.guest_configs))
+
     def fails_back(self, sid: str) -> bool:
         """Return whether HA brings a resource back to the nodes that its rule prefers."""
         return fails_back(self.ha_resource(sid), self.rules_of(sid))

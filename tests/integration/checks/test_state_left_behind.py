@@ -8,7 +8,8 @@ import copy
 
 import pytest
 
-from tests.helpers.by_token import fails, succeeds
+from tests.helpers import recovery_case
+from tests.helpers.by_token import fails, sh, succeeds, task
 from tests.helpers.client import Lab
 from tests.helpers.wire import scratch
 from tests.integration.advice import paste
@@ -103,7 +104,10 @@ def test_a_job_that_waits_for_its_removal_is_still_there(gone, cleanup):
     lab = waiting_for_removal(gone=gone)
     (text,) = audit(lab, "replica-failing")
     assert ("bring pve3 back" in text) is not gone
-    assert succeeds(lab, "replication_job", guest="100", state="absent", cleanup=cleanup)["removed"] == ["100-0"]
+    (row,) = succeeds(lab, "replication_info")["jobs"]
+    assert row["state"] == "failing" and text.endswith(row["cure"])
+    result = succeeds(lab, "replication_job", guest="100", target="pve3", state="absent", cleanup=cleanup)
+    assert result["removed"] == ["100-0"]
     assert not lab.get("/cluster/replication")
 
 
@@ -111,3 +115,117 @@ def test_a_removal_goes_on_waiting_for_a_node_that_may_come_back():
     lab = waiting_for_removal(gone=False)
     result = succeeds(lab, "replication_job", guest="100", state="absent")
     assert not result["changed"] and "when pve3 is back" in result["warnings"][0]
+
+
+def test_nobody_is_told_to_bring_back_a_node_that_is_gone():
+    lab = start({"disk": "tank:4G", "replicate": ["pve3"]})
+    lab.cluster.power_off(lab.cluster.nodes["pve3"])
+    lab.advance(1800)
+    paste(lab, "pve1", "pvecm delnode pve3")
+    (row,) = succeeds(lab, "replication_info")["jobs"]
+    refusal = fails(lab, "replication_job", guest="100", sync_now=True)
+    for text in (*audit(lab, "replica-failing"), row["cause"] + row["cure"], refusal):
+        assert "pve3 has left the cluster" in text and " back" not in text
+
+
+def blocking(result):
+    return {found["id"] for found in result["findings"] if found["severity"] == "block"}
+
+
+@pytest.mark.parametrize(
+    ("on_replica", "finding"), [({"missing": True}, "disk-leaves-replication"), ({"used": "95G"}, "replica-space")]
+)
+def test_a_disk_only_joins_a_job_whose_target_can_take_it(on_replica, finding):
+    fast = {"type": "zfspool", "pool": "fast", "size": "100G", "sparse": True, "per_node": {"pve2": on_replica}}
+    disks = {"scsi0": "tank:4G", "scsi1": {"storage": "nas", "size": "30G", "used": "20G"}}
+    lab = start({"disks": disks, "replicate": ["pve2"]}, storages=STORAGES | {"fast": fast})
+    move = {"guest": "100", "disk": ["scsi1"], "storage": "fast", "delete": True}
+    assert blocking(task(lab, "move_disk", features=["everyday"], **move)) == {finding}
+    assert task(lab, "drain_storage", storage="nas", targets=["fast"], check=True)["changed"] is False
+    succeeds(lab, "move_disk", accept=[finding], **move)
+    assert failures_after_an_hour(lab) != [0]
+
+
+def test_a_disk_that_ha_can_no_longer_recover_is_warned_of():
+    lab = start({"disk": "nas:4G", "ha": True})
+    result = succeeds(lab, "move_disk", guest="100", disk=["scsi0"], storage="tank", delete=True)
+    assert "ha-local-disk" in {found["id"] for found in result["findings"]}
+    assert audit(lab, "ha-local-disk")
+
+
+def with_tight_pool(*used):
+    """pve2 has 100 GiB free."""
+    tank = {"type": "zfspool", "pool": "tank", "sparse": True, "size": "900G", "per_node": {"pve2": {"used": "800G"}}}
+    disks = ({"storage": "tank", "size": "120G", "used": size} for size in used)
+    guests = {vmid: {"node": "pve1", "running": False, "disk": disk} for vmid, disk in enumerate(disks, 100)}
+    return start({}, storages={"tank": tank}, guests=guests)
+
+
+@pytest.mark.parametrize("module", ["replication_job", "migrate"])
+def test_a_copy_that_fills_its_pool_needs_a_consent(module):
+    lab = with_tight_pool("97G")
+    result = task(lab, module, guest="100", target="pve2")
+    assert blocking(result) == {"space-headroom"} and not result["changed"]
+    assert succeeds(lab, module, guest="100", target="pve2", accept=["space-headroom"], timeout="0")["changed"]
+
+
+def test_a_first_copy_that_only_takes_the_headroom_is_warned_of():
+    result = succeeds(with_tight_pool("70G"), "replication_job", guest="100", target="pve2")
+    assert "space-headroom" in result["warnings"][0]
+
+
+def test_a_policy_leaves_out_the_copy_that_would_fill_the_pool():
+    lab = with_tight_pool("60G", "60G", "10G")
+    succeeds(lab, "replication_policy", rules=[{"replicas": ["pve1", "pve2"]}])
+    assert [job["guest"] for job in lab.get("/cluster/replication")] == [100, 102]
+
+
+@pytest.mark.parametrize("hugepages", [False, True])
+def test_a_vm_with_huge_pages_needs_all_its_memory(hugepages):
+    vm = {"node": "pve1", "disk": "nas:1G", "memory": "20G", "memory_used": "1G", "numa": 1}
+    guests = {100: vm | ({"hugepages": "2"} if hugepages else {}), 101: vm | {"node": "pve2", "memory_used": "16G"}}
+    lab = start({}, guests=guests, node_defaults={"memory": "32G"})
+    move = {"guest": "100", "target": "pve2"}
+    assert ("memory" in blocking(task(lab, "migrate", check=True, **move))) == hugepages
+    assert bool(task(lab, "migrate", accept=["memory"], **move).get("failed")) == hugepages
+
+
+def test_a_live_migration_warns_of_pending_changes_that_the_target_cannot_start():
+    lab = start({"disk": "nas:1G", "pending": {"net0": "virtio=BC:24:11:00:00:09,bridge=vmbr9"}})
+    findings = succeeds(lab, "migrate", guest="100", target="pve2")["findings"]
+    assert [found["severity"] for found in findings if found["evidence"].get("bridge") == "vmbr9"] == ["warn"]
+
+
+def with_pending_local_disk():
+    lab = start({"disk": "nas:1G", "unused0": "thin:1G", "pending": {"sata1": "thin:vm-100-disk-0"}})
+    sh(lab, "pve1", "sed -i -E -e /^unused0/d /etc/pve/nodes/pve1/qemu-server/100.conf")
+    return lab
+
+
+def test_the_failover_check_counts_a_pending_disk():
+    (row,) = succeeds(with_pending_local_disk(), "failover_info")["guests"]
+    assert (row["ok"], row["data"]) == (False, "local")
+
+
+def test_a_recovery_counts_a_pending_disk():
+    lab = recovery_case.kill(with_pending_local_disk())
+    (row,) = recovery_case.recover(lab, accept=["missing-disk"])["guests"]
+    assert row["missing"] == ["sata1"]
+    assert [vmid for vmid, _node in recovery_case.running(lab)] == [100]
+
+
+@pytest.mark.parametrize("ha", [False, True])
+def test_the_failover_check_knows_a_storage_that_is_inactive_on_one_node(ha):
+    storages = STORAGES | {"nas": STORAGES["nas"] | {"per_node": {"pve3": {"online": False}}}}
+    (row,) = succeeds(start({"disk": "nas:1G", "ha": ha}, storages=storages), "failover_info")["guests"]
+    assert row["ok"] is not ha
+    assert any("nas is not active on pve3" in text for text in row["warnings"])
+
+
+def test_the_audit_reports_a_storage_that_is_only_marked_as_shared():
+    local = {"type": "dir", "path": "/srv", "content": "images", "size": "1T", "per_node": {"pve3": {"size": "2T"}}}
+    lab = start({"disk": "files:1G"}, storages={"files": local})
+    lab.put("/storage/files", {"shared": 1})
+    lab.advance(30)
+    assert "shared-flag" in blocking(task(lab, "migrate", guest="100", target="pve3"))
+    assert [found.node for found in audits.audit(lab, "shared-flag")] == ["pve3"]

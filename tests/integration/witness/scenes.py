@@ -58,6 +58,7 @@ class Scene:
 
     :ivar goal: gets the cluster, and yields what the command has not reached.
     :ivar faults, ends: the only ones of a scene that repeats others on a larger or older cluster.
+    :ivar is_idempotent: whether the command does nothing if its work has ended before.
     """
 
     name: str
@@ -68,6 +69,7 @@ class Scene:
     prepare: Callable | None = None
     faults: tuple = ()
     ends: tuple = ()
+    is_idempotent: bool = True
 
     @property
     def command(self):
@@ -124,7 +126,16 @@ def draining(kind, drain, *vmids):
 
 def upgrading(name, layout, faults=(), ends=(), **variables):
     goal = partial(goals.upgraded, variables.get("nodes", layout["nodes"]))
-    return Scene(name, layout, upgrade(**variables), goal, upgrade(state="abandoned"), faults=faults, ends=ends)
+    return Scene(
+        name,
+        layout,
+        upgrade(**variables),
+        goal,
+        upgrade(state="abandoned"),
+        faults=faults,
+        ends=ends,
+        is_idempotent="restart_only" not in variables,
+    )
 
 
 WANTED = {

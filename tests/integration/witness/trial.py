@@ -243,6 +243,9 @@ class Trial:
         if end.startswith(RECOVER):
             self._recover()
         done = finish is None
+        # Once a rolling reboot has made its last write, the same command asks for another one.
+        if end == REPEAT and not self.scene.is_idempotent and not self._missing() and not self._status()["work"]:
+            done = True
         if not done and (end != REPEAT or self.world.is_whole()):
             done = finish()
         self._await_nodes()

@@ -380,7 +380,7 @@ def _await_jobs(run: ApplyRun, vmids: frozenset[int]) -> dict[int, str]:
         unfinished.clear()
         for job in state.replication_jobs:
             if job.removing:
-                if job.target in online:
+                if job.target in online or job.removing != "full":
                     unfinished.append(job)
             elif not job.last_sync and not job.disabled:
                 unfinished.append(job)

@@ -253,8 +253,7 @@ class _Batch:
             moves.end_open_moves(silence)
         self._note_outcomes(moves)
         if self.is_single:
-            for decision in moves.decisions.values():
-                before = decision.facts.state if decision.facts is not None else before
+            before = moves.judged_by
         arrivals = {entry.move.guest: entry.target for entry in moves.state.arrived}
         self.thin_space = settle_thin_space(self.session, before, arrivals, self.request, report=self.report)
         self._take_closing_look()

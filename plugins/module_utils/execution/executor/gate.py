@@ -225,7 +225,7 @@ class MoveGate:
             others = self._reader.read(seen, self.claims.of_others(), own, fresh=0.0 if busy else QUIET_S)
             if self._last is not None and len(self._reader.ended) > ended:
                 # What has landed takes space that the snapshot does not know of.
-                self.view.expire()
+                self.view.expire(node for move in self._last.moves for node in (move.source, move.target))
             self._last = others
             yield others
 

@@ -19,13 +19,14 @@ from ...api.errors import (
     TransientError,
     Unsupported,
 )
-from ...api.session import RETRY_FOR_S
+from ...api.session import RETRY_FOR_S, Session
 from ...common.codec import deserialize, serialize
 from ...common.ignoring import ignoring
 from ...common.quantity import format_duration
 from ...model.cluster.resources import Guest
 from ...model.moves.move import MoveFacts
 from ...model.replication.jobs import ReplicationJob
+from ...model.state import ClusterState
 from ...planning.placement.progress import SYNCING, WAITING, DrainMove
 from ...work.engine import WaitNotice
 from ...work.record import Lease
@@ -55,6 +56,23 @@ def require_followed_if_restarted(moving: MoveHandle, *, follows: bool) -> None:
         raise Unsupported(f"{moving.label} has to be started after its migration, so mode restart needs wait: true.")
 
 
+@dataclass(frozen=True, slots=True)
+class _Admitted:
+    """A move that has passed its checks once. If it has to wait, it is only judged again when its guest is idle."""
+
+    moving: MoveHandle
+    partners: tuple[str, ...]
+    is_replicated: bool
+
+    def why_busy(self, session: Session) -> str:
+        """Return what the move still waits for; empty if nothing is known."""
+        with ignoring(ApiError):
+            if self.is_replicated and any(job.running for job in read.replication_jobs(session, self.moving.guest)):
+                return f"the replication of {self.moving.label} is running"
+            return why_not_ready(session, restarting_with_vm(session, self.moving, self.partners))
+        return ""
+
+
 @dataclass
 class RequestedMoves(StepMoves):
     """The moves of one call of ``migrate``. No plan has judged them, so nothing is written before a move is admitted.
@@ -63,14 +81,15 @@ class RequestedMoves(StepMoves):
     :ivar read_apart: see :class:`MoveGate`.
     :ivar follows: whether the moves are followed to their end.
     :ivar note: the note of the guests that ran before the first move.
-    :ivar decisions: the last decision on each guest in ``read_apart``, by VMID.
+    :ivar judged_by: the snapshot by which the last move was admitted.
     """
 
     is_single: bool = False
     read_apart: Collection[int] = ()
     follows: bool = True
     note: Lease | None = None
-    decisions: dict[int, MoveDecision] = field(default_factory=dict)
+    judged_by: ClusterState = field(default_factory=ClusterState)
+    _admitted: dict[int, _Admitted] = field(default_factory=dict)
     _refused_since: dict[int, float] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
@@ -138,31 +157,20 @@ class RequestedMoves(StepMoves):
         return was_tried and guest.node in self.request.targets and super()._has_arrived(entry, guest)
 
     def _try_to_start(self, entry: DrainMove, targets: tuple[str, ...]) -> None:
-        decision = self.decisions.get(entry.move.guest)
-        if decision is not None and (why := self._why_still_busy(decision)):
+        admitted = self._admitted.get(entry.move.guest)
+        if admitted is not None and (why := admitted.why_busy(self.session)):
             self._postpone(entry, why, TASK_PATIENCE)
         else:
             super()._try_to_start(entry, targets)
-
-    def _why_still_busy(self, decision: MoveDecision) -> str:
-        """Return what a move that was admitted before still waits for. That is cheaper than another snapshot."""
-        if decision.facts is None or decision.moving is None:
-            return ""
-        with ignoring(ApiError):
-            if decision.facts.replication and any(
-                job.running for job in read.replication_jobs(self.session, decision.guest)
-            ):
-                return f"the replication of {decision.guest.label} is running"
-            return why_not_ready(self.session, restarting_with_vm(self.session, decision.moving, decision.partners))
-        return ""
 
     def _start(self, entry: DrainMove, decision: MoveDecision) -> None:
         guest, moving, facts = decision.guest, decision.moving, decision.facts
         entry.decided = outcome.initial_result(decision)
         if moving is None:
             return self._found_elsewhere(entry, guest, {"state": "there", "node": guest.node, "target": guest.node})
-        if guest.vmid in self.read_apart:
-            self.decisions[guest.vmid] = decision
+        if facts is not None:
+            self.judged_by = facts.state
+            self._admitted[guest.vmid] = _Admitted(moving, decision.partners, is_replicated=bool(facts.replication))
         self.report.findings(entry.decided["findings"])
         try:
             require_followed_if_restarted(moving, follows=self.follows)
@@ -244,7 +252,7 @@ class RequestedMoves(StepMoves):
         may_pass = isinstance(error, TransientError) and not is_offline
         if not self.is_single and (may_pass or isinstance(error, Blocked)):
             super()._handle_refusal(entry, guest, targets, error)
-        elif may_pass and guest.vmid in self.decisions and self._may_ask_again(entry):
+        elif may_pass and guest.vmid in self._admitted and self._may_ask_again(entry):
             self._postpone_without_limit(entry, error.message)
         else:
             self._handle_failure(entry, error, targets)

@@ -5,7 +5,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 
 from ...api.read import cluster_time
@@ -54,14 +54,19 @@ class ClusterView:
     _memory: dict[int, int] = field(default_factory=dict)
     _state: ClusterState | None = None
     _state_until: float = 0.0
+    _relieved: set[str] = field(default_factory=set)
     _time: tuple[int, float] | None = None
 
     def forget(self) -> None:
         """Drop the cached list of resources, so that the next use reads it again."""
         self._seen = None
 
-    def expire(self) -> None:
-        """Mark the cached snapshot as out of date, for example because the free space has changed."""
+    def expire(self, relieved: Iterable[str] = ()) -> None:
+        """Mark the cached snapshot as out of date, for example because the free space has changed.
+
+        :param relieved: the nodes whose own memory may have included a VM that somebody else was migrating.
+        """
+        self._relieved.update(relieved)
         self._state_until = -math.inf
 
     def start_with(self, state: ClusterState) -> None:
@@ -92,7 +97,9 @@ class ClusterView:
         now = self.session.clock.monotonic()
         if self._state is None or now > self._state_until:
             fresh = after_temporary_tasks(self._read())
-            self._state = fresh if self._state is None else _with_own_memory_of(self._state, fresh)
+            if self._state is not None:
+                fresh = _with_own_memory_of(self._state, fresh, self._relieved)
+            self._state, self._relieved = fresh, set()
             self._memory = memory_by_vmid(fresh.guests) | self._memory
             self._state_until = now + max(SNAPSHOT, SHARE * (self.session.clock.monotonic() - now))
         return self._state
@@ -151,8 +158,11 @@ class ClusterView:
         return int(then + now - at)
 
 
-def _with_own_memory_of(earlier: ClusterState, state: ClusterState) -> ClusterState:
+def _with_own_memory_of(earlier: ClusterState, state: ClusterState, relieved: Collection[str]) -> ClusterState:
     """Return a snapshot with what the nodes needed for themselves before. Now, arriving guests would count as that."""
     before = {facts.name: facts.memory_own for facts in earlier.node_facts if facts.memory_own is not None}
+    for facts in state.node_facts:
+        if facts.name in relieved and facts.name in before and facts.memory_own is not None:
+            before[facts.name] = min(before[facts.name], facts.memory_own)
     nodes = (replace(facts, memory_own=before.get(facts.name, facts.memory_own)) for facts in state.node_facts)
     return replace(state, node_facts=tuple(nodes))

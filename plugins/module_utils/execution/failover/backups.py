@@ -10,7 +10,7 @@ from functools import partial
 from ...api.session import Session
 from ...common.grouped import group_by_key
 from ...model.guests.backup import guest_type_of_backup, match_copy_to_guest
-from ...model.guests.guest_config import GuestConfig, parse_guest_config, values_at_start
+from ...model.guests.guest_config import GuestConfig, parse_config_file
 from ...model.guests.identity import Sameness, compare_identities
 from ...model.state import ClusterState
 from ..guest.identity import read_deletions, read_restores
@@ -72,7 +72,7 @@ def _is_of_guest(reader: Reader, item: ListedBackup, config: GuestConfig, delete
     Whoever may list a backup may read them.
     """
     text = reader.get(BACKUP, f"/nodes/{item.node}/vzdump/extractconfig", {"volume": item.volid})
-    saved = parse_guest_config(config.vmid, config.type, item.node, values_at_start(text or "")).identity
+    saved = parse_config_file(config.vmid, config.type, item.node, text or "").identity
     return (
         saved.has_marks
         and compare_identities(replace(saved, seen=item.time), config.identity, deleted_at) is Sameness.SAME

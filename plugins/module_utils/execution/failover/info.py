@@ -18,7 +18,7 @@ from ...checks.receivers import waiting_receivers
 from ...common.grouped import group_by_key
 from ...common.quantity import format_count, format_duration, format_short_list
 from ...model.cluster.resources import Resources
-from ...model.guests.guest_config import parse_guest_config
+from ...model.guests.guest_config import config_at_next_start
 from ...model.moves.mapped_devices import wanted_device_counts
 from ...model.records.recovery import holding_recovery_node, recover_node_command
 from ...model.state import ClusterState
@@ -109,7 +109,7 @@ def run(session: Session, request: FailoverRequest) -> dict[str, Any]:
         if not rights.may("/storage", "Datastore.Allocate"):
             missing += describe_hidden_parts(rights, "failover_info.backups")
     outlooks = Outlooks(
-        state=state,
+        state=state.at_next_start(),
         now=look.now,
         starts=Starts(state),
         demands=request.demands,
@@ -180,7 +180,7 @@ def _with_configs(state: ClusterState, node_facts: Mapping[str, Any]) -> Cluster
     for vmid, row in rows.items():
         guest = state.guest(vmid)
         if state.config(vmid) is None and guest is not None and guest.node == row["node"]:
-            found.append(parse_guest_config(vmid, row["type"], row["node"], row["config"]))
+            found.append(config_at_next_start(vmid, row["type"], row["node"], row["config"], row.get("pending", {})))
     return replace(state, guest_configs=(*state.guest_configs, *found))
 
 

@@ -122,7 +122,7 @@ def _moves_causing_finding(finding: str, others: MovesInFlight, nodes: Collectio
     concerning = others.concerning(nodes)
     if finding in (MEMORY.id, space.SPACE.id, space.SPACE_UNSURE.id):
         return concerning
-    if finding in (disks.SPACE.id, disks.SPACE_UNSURE.id):
+    if finding in (disks.SPACE.id, disks.SPACE_UNSURE.id, disks.HEADROOM.id):
         # The storage may be shared.
         return [move for move in others.moves if move.of_disks or move in concerning]
     if finding == STRICT.id:

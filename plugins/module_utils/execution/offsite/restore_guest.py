@@ -19,7 +19,7 @@ from ...api.errors import Blocked, Conflict, Invalid, NotFound, TaskFailed
 from ...common.propstring import parse_bool, parse_list
 from ...common.quantity import format_size
 from ...common.spelling import suggest_name
-from ...model.guests.guest_config import config_path, parse_guest_config, values_at_start
+from ...model.guests.guest_config import config_path, parse_config_file
 from ...model.guests.identity import Sameness, compare_identities, parse_marks
 from ...model.replication.jobs import ReplicationJob, parse_replication_job
 from ...model.replication.replica_failure import repair_command
@@ -99,7 +99,7 @@ class Target:
         """
         row = self.guests[vmid]
         path = config_path(row["node"], row["type"], vmid)
-        now = parse_guest_config(vmid, row["type"], row["node"], values_at_start(self.host.text(path))).identity
+        now = parse_config_file(vmid, row["type"], row["node"], self.host.text(path)).identity
         sameness = compare_identities(parse_marks(copy.marks, name=copy.name), now)
         if sameness is Sameness.ANOTHER:
             raise Conflict(f"Another guest, {now.name} on {row['node']}, has its ID. Give that one another ID.")

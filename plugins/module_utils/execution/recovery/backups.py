@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import Any
 
 from ...model.guests.backup import guest_type_of_backup, match_copy_to_guest
-from ...model.guests.guest_config import config_path, parse_guest_config, values_at_start
+from ...model.guests.guest_config import config_path, parse_config_file
 from ...model.guests.identity import Sameness, compare_identities
 from ...model.records.record import format_utc
 from ...model.storage.storage_types import ZFS
@@ -81,7 +81,7 @@ def _identify_backup(run: Recovery, item: Casualty, node: str, volid: str) -> Sa
     text = run.shell.config_in_backup(node, volid)
     if not text:
         return None
-    saved = parse_guest_config(item.guest.vmid, item.guest.type, node, values_at_start(text))
+    saved = parse_config_file(item.guest.vmid, item.guest.type, node, text)
     return compare_identities(saved.identity, item.config.identity)
 
 

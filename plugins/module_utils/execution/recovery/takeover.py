@@ -67,6 +67,9 @@ def takeover_command(rescue: Rescue, now: int) -> str:
         # A line that becomes a comment shows in the notes of the guest. Snapshots follow the first bracket.
         keys = "|".join(rescue.missing)
         scripts.append(f"1,/^\\[/s/^({keys}):/#recover_node removed \\1:/")
+        if set(rescue.missing) & set(rescue.item.config.pending_keys):
+            # The start would add them again.
+            scripts.append(f"/^\\[(PENDING|pve:pending)\\]/,/^\\[/s/^({keys}):.*//")
     if rescue.stale_lock:
         scripts.append("/^lock:/d")
     if scripts:

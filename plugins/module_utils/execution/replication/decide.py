@@ -114,9 +114,9 @@ def _add_copy_verdicts(
     """
     state = read_disks(session, resources, [todo])
     (todo,) = with_copy_verdicts(session, state, [todo])
+    _refuse_impossible(session, state, todo, request)
     if not todo.created:
         return todo
-    _refuse_impossible(session, state, todo, request)
     cloned = any(config.bases for config in state.guest_configs)
     (todo,) = with_gap_warnings(state, [todo], replication_jobs(session) if cloned else ())
     return todo
@@ -182,13 +182,19 @@ def _resolve_target(session: Session, guest: Guest, target: str, jobs: Mapping[s
 
 
 def _refuse_impossible(session: Session, state: ClusterState, todo: GuestPlan, request: ReplicationRequest) -> None:
-    """Refuse new jobs that could not work.
+    """Refuse new jobs that could not work, and first copies that would fill a pool.
 
     :raises Unsupported: Proxmox VE refuses any job of this guest.
     :raises Blocked: a target lacks a storage or space.
     """
     targets = [job.target for job in todo.created]
-    found = new_job_obstacles(state, todo.guest, targets) or lack_of_space_findings(session, state, todo.guest, targets)
+    first_copies = [*targets, *(job.target for job in todo.enabled if job.seen and not job.last_sync)]
+    if not first_copies:
+        return
+    found = new_job_obstacles(state, todo.guest, targets) if targets else []
+    if not found:
+        shortages = lack_of_space_findings(session, state, todo.guest, first_copies, {})
+        found = [item for item in shortages if item.id not in request.accept]
     found = found or missing_base_findings(session, state, todo.guest, targets)
     if not found and not request.repair:
         found = [item for item in todo.old_volumes() if item.severity is Severity.BLOCK]
@@ -227,6 +233,12 @@ def _refuse_unreachable(todo: GuestPlan, request: ReplicationRequest) -> None:
         offline = wanted if not any(map(todo.online, wanted)) else []
     if wanted and not todo.online(home):
         offline = [home]
+    if gone := [name for name in offline if name not in todo.nodes]:
+        raise NodeUnreachable(
+            f"{what}, because {', '.join(gone)} has left the cluster. Set replicas to nodes that are in it.",
+            node=gone[0],
+            guest=todo.guest.vmid,
+        )
     if offline:
         raise NodeUnreachable(
             f"{what}, because {', '.join(offline)} is offline. Bring it back, or {fix}.",

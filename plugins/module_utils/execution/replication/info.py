@@ -145,7 +145,10 @@ def run(session: Session, request: InfoRequest) -> dict[str, Any]:
     rows, judged = [], []
     for item in judge_freshness(replicas.values(), look.now, intervals, request.limits, earlier):
         if item.job.guest in look.guests:
-            start = starts.on(look.guests[item.job.guest], item.job.target, item.replica)
+            if item.job.removing:
+                start = Start(hindrances=(f"job {item.job.id} waits for its removal",))
+            else:
+                start = starts.on(look.guests[item.job.guest], item.job.target, item.replica)
             state = item.state
             if state is not JobState.PENDING:
                 state = worst_state((state, _best_possible_state(start)))

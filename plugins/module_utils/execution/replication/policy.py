@@ -17,6 +17,7 @@ from ...api import read
 from ...api.errors import MobilityError, NotImplementedByRelease
 from ...api.session import Session
 from ...checks.finding import Finding, Severity
+from ...checks.receiving_pool import HEADROOM
 from ...checks.replication_jobs import UNSUPPORTED, new_job_obstacles
 from ...common.ignoring import ignoring
 from ...common.quantity import format_count
@@ -25,6 +26,7 @@ from ...model.cluster.resources import Resources, describe_unnamed_guests
 from ...model.ha.ha_config import HaResource, HaRule, parse_groups_as_rules, parse_ha_resource, parse_ha_rule
 from ...model.replication.jobs import ReplicationJob
 from ...model.verdicts.replica import Replica
+from ...model.zfs.zfs_space import SpaceNeed
 from ...planning.replication.ha_rules import HaJudgement, plan_replica_ha_rules
 from ...planning.replication.policy import PolicyRule, plan_policy
 from ...planning.replication.replica_set import GuestPlan, JobChange, diff_of_jobs, job_ids_by_change, job_plan_warnings
@@ -172,10 +174,12 @@ def plan_jobs(session: Session, request: PolicyRequest) -> PolicyPlan:
         changing = with_copy_verdicts(session, state, [item for item in plans if item.guest.vmid in vmids])
         new_jobs = [job for item in changing for job in item.created]
         refused: dict[int, frozenset[str]] = {}
+        taken: dict[tuple[str, str], SpaceNeed] = {}
         for item in changing:
             targets = [job.target for job in item.created]
             found = new_job_obstacles(state, item.guest, targets) if targets else []
-            found += lack_of_space_findings(session, state, item.guest, targets)
+            possible = [target for target in targets if all(finding.node not in (None, target) for finding in found)]
+            found += map(_with_consent_elsewhere, lack_of_space_findings(session, state, item.guest, possible, taken))
             if targets:
                 found += missing_base_findings(session, state, item.guest, targets, new_jobs)
             if not found and not request.repair:
@@ -194,6 +198,14 @@ def plan_jobs(session: Session, request: PolicyRequest) -> PolicyPlan:
         plans = with_gap_warnings(state, plans, planned)
         plans = [replace(item, gaps=(*item.gaps, *item.stale_volume_warnings())) for item in plans]
     return PolicyPlan(resources, rules=rules, plans=plans, cannot=cannot)
+
+
+def _with_consent_elsewhere(found: Finding) -> Finding:
+    """Return a finding with a remedy that works without the option ``accept``, which a policy lacks."""
+    if found.id != HEADROOM.id:
+        return found
+    consent = f"To take the risk, create the job with replication_job and accept={HEADROOM.id}"
+    return replace(found, remedy=f"{HEADROOM.remedy}. {consent}")
 
 
 def _with_known_copies(plan: GuestPlan, copies: Mapping[tuple[int, str], Replica]) -> GuestPlan:

@@ -20,8 +20,7 @@ from ...checks.encryption import has_encrypted_disks
 from ...checks.finding import Finding, Severity
 from ...checks.replication import check_stale_volumes
 from ...checks.replication_jobs import (
-    check_first_copy_space,
-    check_receiving_pools,
+    check_first_copy,
     check_replica_gaps,
     missing_origin_finding,
 )
@@ -213,14 +212,24 @@ def volumes_left_by_removal(session: Session, jobs: Sequence[ReplicationJob]) ->
 
 
 def lack_of_space_findings(
-    session: Session, state: ClusterState, guest: Guest, targets: Sequence[str]
+    session: Session, state: ClusterState, guest: Guest, targets: Sequence[str], taken: dict[tuple[str, str], SpaceNeed]
 ) -> list[Finding]:
-    """Return findings for targets that certainly cannot take the data of a guest.
+    """Return findings for targets that certainly cannot take the data of a guest, or would be full with it.
 
     A target that has kept an old replica may only need the changes.
+
+    :param taken: the space that the new replicas before these need, by node and pool. Those that fit are added.
     """
-    found = (item for target in targets for item in check_first_copy_space(state, guest, target, {}))
-    return [item for item in found if item.evidence.get("certain") and not _may_have_replica(session, item)]
+    refusals = []
+    for target in targets:
+        with_this = dict(taken)
+        found = check_first_copy(state, guest, target, with_this)
+        certain = [item for item in found if item.evidence.get("certain") or item.severity is Severity.BLOCK]
+        refused = [item for item in certain if not _may_have_replica(session, item)]
+        refusals += refused
+        if not certain:
+            taken.update(with_this)
+    return refusals
 
 
 def missing_base_findings(
@@ -275,8 +284,7 @@ def with_gap_warnings(
     warned = []
     for plan in plans:
         found = [item for job in plan.created for item in check_replica_gaps(state, plan.guest, job, jobs)]
-        found += [item for job in plan.created for item in check_first_copy_space(state, plan.guest, job.target, taken)]
-        found += [item for job in plan.created for item in check_receiving_pools(state, plan.guest, job.target, taken)]
+        found += [item for job in plan.created for item in check_first_copy(state, plan.guest, job.target, taken)]
         found += [item for item in plan.old_volumes() if item.severity is not Severity.BLOCK]
         texts = {f"{item.message} ({item.id}); {item.remedy}." for item in found}
         warned.append(replace(plan, gaps=tuple(sorted(texts))))

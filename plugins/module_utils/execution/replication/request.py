@@ -9,8 +9,9 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from ...api.errors import Invalid
+from ...checks.judge import disk_kinds, move_kinds
 from ...planning.replication.replica_set import Settings
-from ..common_options import build_request
+from ..common_options import build_request, parse_accept
 
 LEAST_RATE = 1.0
 """The lowest rate limit that Proxmox VE accepts, in MB/s."""
@@ -38,6 +39,7 @@ class ReplicationRequest:
     sync_now: bool = False
     repair: bool = False
     discard: tuple[str, ...] = ()
+    accept: frozenset[str] = frozenset()
     wait: bool = True
     timeout: float = 3600.0
 
@@ -79,6 +81,7 @@ def from_options(options: Mapping[str, Any]) -> ReplicationRequest:
         settings=parse_job_settings(options),
         present=present,
         discard=discarded_guests(options),
+        accept=parse_accept(options, [*move_kinds(), *disk_kinds()]),
     )
 
 

@@ -32,11 +32,12 @@ def memory_fields(reader: Reader, fields: Mapping[str, Any], guests: Iterable[Gu
     chosen = {guest.vmid for guest in fields["guests"]}
     windows = {config.vmid for config in fields["guest_configs"] if (config.ostype or "").startswith("w")}
     found = {facts.name: facts for facts in fields["node_facts"]}
-    sizes: dict[int, int] = {}
+    # Huge pages are all taken at the start, and neither ballooning nor KSM gives any back.
+    sizes = {config.vmid: config.memory for config in fields["guest_configs"] if config.hugepages}
 
     def complete(facts: NodeFacts) -> None:
         total, here = facts.memory_total or 0, running.get(facts.name, ())
-        estimates = estimate_vm_memory(facts, here, windows)
+        estimates = estimate_vm_memory(facts, with_least_memory(here, sizes), windows)
         # The shares of the other guests count as the node's own.
         sizes.update({vmid: size for vmid, size in estimates.items() if vmid in chosen})
         beside_guests = used_beside(facts, with_least_memory(here, sizes))

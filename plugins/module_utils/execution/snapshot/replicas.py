@@ -100,8 +100,9 @@ def read_target_volumes(
     every_storage = [storage.id for storage in state.storages if storage.type == ZFS]
     scheduled = {(job.id, job.target) for job in state.replication_jobs if not job.disabled and not job.fail_count}
     wanted = []
+    with_pending_disks = state.at_next_start()
     for job in jobs:
-        used = [disk.storage or "" for disk in replicated_disks(state, job.guest)]
+        used = [disk.storage or "" for disk in replicated_disks(with_pending_disks, job.guest)]
         if job.disabled or (not job.last_sync and (job.id, job.target) not in scheduled):
             # A run that we cause also deletes on the storages that earlier runs with the job's ID have used.
             used = []

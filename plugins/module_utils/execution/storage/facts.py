@@ -23,10 +23,13 @@ from ...model.moves.disk_move import DiskMove, StoragePlace, StoredVolume, parse
 from ...model.records.offsite import noted_offsite_jobs
 from ...model.replication.jobs import ReplicationJob
 from ...model.software.release import Version, parse_version
+from ...model.state import ClusterState
 from ...model.storage.disk import Disk, DiskKind, volume_name
 from ...model.storage.storage_types import ZFS
 from ...model.storage.storages import DISKS, may_be_same_volume, parse_storage
 from ...work.record import Records
+from ..selector import Selector
+from ..snapshot.collect import SnapshotParts, collect_snapshot
 from ..snapshot.pools import with_layouts
 from ..zfs.encryption import is_encrypted, locked_by
 from ..zfs.foreign_snapshots import ForeignSnapshots
@@ -77,6 +80,9 @@ def read_disk_moves(
     running, machine = _read_running_and_machine(session, guest, disks, target)
     held = {name: volids(snapshot) for name, snapshot in sorted(snapshots.items())}
     balancing = read_balancing(session) if guest.managed else ClusterOptions()
+    may_add_replica = not target.shared or not all(disk.replicate for disk in disks)
+    state = _read_audited_state(session, guest, request, target, jobs if may_add_replica else ())
+    state = replace(state, storages=tuple(defined))
 
     def snapshots_using(disk: Disk) -> tuple[str, ...]:
         return tuple(
@@ -95,6 +101,7 @@ def read_disk_moves(
 
     moves = [
         DiskMove(
+            state=state,
             protected=config.protection,
             balancing=balancing,
             guest=guest,
@@ -117,6 +124,25 @@ def read_disk_moves(
     if target.can.filled_by_mirror and sum(move.size for move in moves) > target.avail:
         moves = [_with_used_bytes(session, move) for move in moves]
     return [with_encryption(session, with_qemu_server(session, move)) for move in moves]
+
+
+def _read_audited_state(
+    session: Session, guest: Guest, request: DiskRequest, target: StoragePlace, jobs: Sequence[ReplicationJob]
+) -> ClusterState:
+    """Read what the audit's checks of replication and HA need, if the move can change their findings."""
+    is_everywhere = target.shared and target.nodes is None
+    concerns_ha = guest.managed and not is_everywhere
+    # The nodes do not report a storage that is only planned.
+    if not (jobs or concerns_ha) or request.preflight == "skip" or request.planned is not None:
+        return ClusterState()
+    parts = {"nodes", "guests", "guest_configs", "storages"}
+    if concerns_ha:
+        parts |= {"ha", "replication"}
+    nodes = frozenset({guest.node, *(job.target for job in jobs)})
+    selector = Selector(frozenset({guest.vmid}))
+    return collect_snapshot(
+        session, SnapshotParts(frozenset(parts), selector, nodes=nodes, space=bool(jobs), thin_metadata=False)
+    )
 
 
 def _with_used_bytes(session: Session, move: DiskMove) -> DiskMove:

@@ -92,6 +92,8 @@ def read_storage(session: Session, storage: str, *, may_stop: bool = False) -> S
         known[name] = with_layouts(session, name, row, sum(volume.size for volume in stored))
     if _has_disks_without_guest(state, volumes):
         state = with_current_guests(session, state)
+    statuses = (place.status_on(node) for node, row in known.items() for place in row.values())
+    state = replace(state, storage_status=state.storage_status or tuple(statuses))
     snapshots = _read_owner_snapshots(session, state, storage, volumes)
     return StorageReading(
         state,

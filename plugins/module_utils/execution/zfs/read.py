@@ -18,7 +18,7 @@ from ...api.errors import Invalid
 from ...api.local import RunProgram
 from ...common.codec import serialize
 from ...common.ignoring import ignoring
-from ...model.guests.guest_config import values_at_start
+from ...model.guests.guest_config import current_and_pending, with_pending_settings
 from ...model.zfs.streams import LIST_STREAMS, parse_receivers
 from ...model.zfs.zfs_owner import Owner
 from . import output as zfs_output
@@ -190,8 +190,12 @@ def read_guests(root: Path, nodes: Sequence[str]) -> list[dict[str, Any]]:
         if not _NODE.fullmatch(node):
             raise Invalid(f"guests_of: '{node}' is not the name of a node.")
         for vmid, kind, text in _guest_files(root, node):
-            config = {key: value for key, value in values_at_start(text).items() if _KEPT.match(key)}
-            found.append({"vmid": vmid, "type": kind, "node": node, "config": config})
+            current, pending = current_and_pending(text)
+            config = {key: value for key, value in with_pending_settings(current, pending).items() if _KEPT.match(key)}
+            row = {"vmid": vmid, "type": kind, "node": node, "config": config}
+            if pending:
+                row["pending"] = {key: value for key, value in pending.items() if key == "delete" or _KEPT.match(key)}
+            found.append(row)
     return found
 
 

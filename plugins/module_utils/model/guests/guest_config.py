@@ -154,7 +154,7 @@ def with_pending_changes(
     deleted = [row["key"] for row in rows if row.get("delete")]
     if not changed and not deleted:
         return config
-    values = apply_pending_changes(current, changed | {"delete": ",".join(deleted)})
+    values = with_pending_settings(current, changed | {"delete": ",".join(deleted)})
     drives = parse_guest_config(config.vmid, config.type, config.node, changed).disks
     removed = {*deleted, *(disk.key for disk in drives if disk.empty)}
     return replace(
@@ -166,12 +166,33 @@ def with_pending_changes(
     )
 
 
-def apply_pending_changes(current: Mapping[str, Any], pending: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a guest's configuration with its pending changes applied, except those of disks.
+def config_at_next_start(
+    vmid: int, kind: str, node: str, current: Mapping[str, Any], pending: Mapping[str, Any]
+) -> GuestConfig:
+    """Return :attr:`GuestConfig.after_restart` for the sections of a configuration file."""
+    rows: list[dict[str, Any]] = [{"key": key, "pending": value} for key, value in pending.items() if key != "delete"]
+    rows += [{"key": key, "delete": 1} for key in _deleted_keys(pending)]
+    return with_pending_changes(parse_guest_config(vmid, kind, node, current), current, rows).after_restart
+
+
+def parse_config_file(vmid: int, kind: str, node: str, text: str) -> GuestConfig:
+    """Return the configuration with which a guest starts from this file."""
+    return config_at_next_start(vmid, kind, node, *current_and_pending(text))
+
+
+def current_and_pending(text: str) -> tuple[dict[str, str], dict[str, str]]:
+    """Return the current values in a configuration file, and its section of pending changes."""
+    current, *sections = text.split("\n[")
+    pending = next((part for part in sections if part.lower().startswith(("pending]", "pve:pending]"))), "")
+    return _parse_section(current), _parse_section(pending.partition("\n")[2])
+
+
+def with_pending_settings(current: Mapping[str, Any], pending: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a guest's values with its pending changes applied, except those of disks.
 
     :param pending: the new values by key. The entry ``delete`` lists the keys that go away.
     """
-    deleted = {key.lstrip("!") for key in parse_list(pending.get("delete"))}
+    deleted = _deleted_keys(pending)
     values = dict(current)
     for key in (pending.keys() | deleted) - {"delete"}:
         if VM_KEYS.match(key) or CT_KEYS.match(key):
@@ -183,14 +204,8 @@ def apply_pending_changes(current: Mapping[str, Any], pending: Mapping[str, Any]
     return values
 
 
-def values_at_start(text: str) -> dict[str, str]:
-    """Parse a configuration file into the values that the guest will have at its next start.
-
-    In the file, snapshots and pending changes are sections. Pending changes of disks are not applied.
-    """
-    current, *sections = text.split("\n[")
-    pending = next((part for part in sections if part.lower().startswith(("pending]", "pve:pending]"))), "")
-    return apply_pending_changes(_parse_section(current), _parse_section(pending.partition("\n")[2]))
+def _deleted_keys(pending: Mapping[str, Any]) -> set[str]:
+    return {key.lstrip("!") for key in parse_list(pending.get("delete"))}
 
 
 def _parse_section(section: str) -> dict[str, str]:
@@ -234,7 +249,7 @@ class GuestConfig:
     :ivar migrate_downtime: the seconds for which a live migration may pause the VM at first; None if it is not set.
     :ivar used: bytes that disks take on their storage, without snapshots, by key; only where that was read.
     :ivar listed_sizes: bytes of disks according to their storage, by key; only where a target might round them up.
-    :ivar next_start: the configuration that the guest will have at its next start; None if it has no pending changes.
+    :ivar next_start: what :attr:`after_restart` takes all but the disks from; None without pending changes.
     :ivar addresses: the fixed IP addresses that cloud-init, or a container's configuration, gives the guest.
     :ivar gateways: the default gateways that it gets in the same way.
     :ivar marks: the marks by which the guest is recognized; see :mod:`identity`. An anonymous snapshot drops them: they

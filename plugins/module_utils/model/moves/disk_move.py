@@ -14,9 +14,10 @@ from ..cluster.options import ClusterOptions
 from ..cluster.resources import Guest
 from ..replication.jobs import ReplicationJob
 from ..software.release import Version
+from ..state import ClusterState
 from ..storage.disk import Disk, DiskKind
 from ..storage.storage_types import LVM_THIN, ZFS, StorageType, storage_type
-from ..storage.storages import Storage, ThinMetadata, parse_storage
+from ..storage.storages import Storage, StorageStatus, ThinMetadata, parse_storage
 from ..zfs.zfs_space import Layout, SpaceNeed, VolumeCopy, ZfsPlace, block_size, zfs_space
 
 MIB = 2**20
@@ -87,6 +88,20 @@ class StoragePlace:
         if self.type != ZFS:
             return None
         return ZfsPlace(self.vdevs, thin=self.thin, block=block_size(self.layout.get("blocksize")))
+
+    def status_on(self, node: str) -> StorageStatus:
+        """Return the storage as a snapshot has it for the node that sees it like this."""
+        return StorageStatus(
+            self.id,
+            node,
+            enabled=self.enabled,
+            active=self.active,
+            total=self.total,
+            avail=self.avail,
+            layout=self.vdevs,
+            health=self.health,
+            metadata=self.metadata,
+        )
 
     def same_as(self, other: StoragePlace) -> bool:
         """Return whether a copy from one to the other would provably store the same data in the same way and place."""
@@ -226,6 +241,7 @@ class DiskMove:
         them.
     :ivar foreign_snapshots: the ZFS snapshots of other tools that go with the source, if a plan has looked for them;
         None if they are unknown.
+    :ivar state: the storages of the cluster, and if the guest is replicated or HA-managed, what the audit reads of it.
     """
 
     guest: Guest
@@ -249,6 +265,7 @@ class DiskMove:
     target_locked_by: str = ""
     offsite_jobs: tuple[str, ...] = ()
     foreign_snapshots: tuple[str, ...] | None = ()
+    state: ClusterState = field(default_factory=ClusterState, compare=False, repr=False)
 
     @property
     def renamed(self) -> bool:

@@ -47,7 +47,7 @@ _KINDS = (
 class JobFailure:
     """Why the last run of a job failed, and the cure, each as a part of a sentence.
 
-    :ivar kind: one of ``_KINDS``; empty for other failures.
+    :ivar kind: one of ``_KINDS``, or ``gone``; empty for other failures.
     :ivar blocking: the volumes that the error names as being in the way on the target.
     """
 
@@ -104,6 +104,21 @@ def predict_failure(job: ReplicationJob, blocking: Sequence[str], locked_by: Seq
     else:
         return None
     return JobFailure(kind=kind, cause=cause, cure=_remedy(kind, job, cause, locked_by), blocking=tuple(blocking))
+
+
+def explain_gone_target(job: ReplicationJob) -> JobFailure:
+    """Return why a job can neither run nor finish a full removal: both need SSH to its target."""
+    return JobFailure(kind="gone", cause=f"{job.target} has left the cluster", cure=_how_to_remove(job))
+
+
+def explain_waiting_removal(job: ReplicationJob, status: str) -> JobFailure:
+    """Return why the removal of a job waits for its target."""
+    cure = f"bring {job.target} back, or {_how_to_remove(job)}"
+    return JobFailure(kind="network", cause=f"{job.target} is {status}", cure=cure)
+
+
+def _how_to_remove(job: ReplicationJob) -> str:
+    return f"remove the job with replication_job, target: {job.target}, state: absent and cleanup: keep"
 
 
 def _remedy(kind: str, job: ReplicationJob, cause: str, locked_by: Sequence[str]) -> str:

@@ -15,7 +15,14 @@ from dataclasses import dataclass, replace
 from ...common.quantity import join_with_and
 from ..replication.jobs import ReplicationJob
 from ..replication.replica_evidence import LoggedVolumes
-from ..replication.replica_failure import JobFailure, explain_failure, load_key_command, predict_failure
+from ..replication.replica_failure import (
+    JobFailure,
+    explain_failure,
+    explain_gone_target,
+    explain_waiting_removal,
+    load_key_command,
+    predict_failure,
+)
 from ..state import ClusterState
 from ..storage.disk import Disk, volume_name
 from ..storage.storage_types import ZFS
@@ -170,6 +177,13 @@ def judge_replica(state: ClusterState, job: ReplicationJob) -> Replica:
     else:
         replica = _judge_volumes_and_log(state, job, disks)
     replica = replace(replica, stale=_stale_volumes(state, job), logged_stale=_logged_stale_volumes(state, job))
+    target = state.node(job.target)
+    if target is None and state.nodes:
+        return replace(replica, failure=explain_gone_target(job))
+    if job.removing and target is not None and not target.online:
+        return replace(replica, failure=explain_waiting_removal(job, target.status))
+    if job.removing and not job.fail_count:
+        return replica
     if not job.fail_count:
         return replace(replica, failure=predict_failure(job, replica.blocking, replica.locked_by))
     failure = explain_failure(job, evidence.causes.get(job.id), replica.locked_by)

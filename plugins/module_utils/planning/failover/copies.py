@@ -6,12 +6,15 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
+from functools import cached_property
 
+from ...checks.cluster_faults import check_cluster_faults, faults_on
 from ...checks.finding import Finding
 from ...checks.ha import silent_lrm_finding
 from ...checks.judge import judge_start
+from ...checks.scope import Scope
 from ...model.cluster.mapping import MAPPING_KINDS
-from ...model.cluster.resources import Guest
+from ...model.cluster.resources import Guest, Node
 from ...model.guests.guest_config import GuestConfig
 from ...model.moves.move import Mode
 from ...model.state import ClusterState
@@ -63,7 +66,7 @@ class Starts:
         """
         self._pending = {config.vmid for config in state.guest_configs if config.next_start}
         if self._pending:
-            state = replace(state, guest_configs=tuple(map(_config_at_next_start, state.guest_configs)))
+            state = state.at_next_start()
             movers = None
         self._state = state
         self._movers = MoveBuilder(state, Options(), movers.foreseen if movers is not None else {})
@@ -74,7 +77,9 @@ class Starts:
         :param replica: the guest's replica on that node.
         """
         config, node = self._state.config(guest.vmid), self._state.node(name)
-        if config is None or node is None:
+        if node is None:
+            return Start(hindrances=(f"{name} has left the cluster",))
+        if config is None:
             return Start(unknown=(f"{guest.node} does not report which disks and devices {guest.label} has",))
         move = self._movers.move(replace(guest, status="stopped"), node, Mode.RESTART)
         # Nothing is moved, so what the HA manager would do with a move does not matter; its rules do.
@@ -88,6 +93,17 @@ class Starts:
         if replica is not None and replica.key_problem:
             hindrances.append(replica.key_problem)
         return Start(replica, hindrances=tuple(hindrances), unknown=tuple(self._unread_parts(config, name)))
+
+    def faults(self, guest: Guest) -> Iterator[Finding]:
+        """Yield the faults of the cluster that keep a guest from starting on one of the other nodes."""
+        for node in self._faulty_nodes:
+            if node.name != guest.node:
+                yield from faults_on(self._state, guest, node)
+
+    @cached_property
+    def _faulty_nodes(self) -> list[Node]:
+        names = {found.node for found in check_cluster_faults(Scope(self._state))}
+        return [node for node in self._state.nodes if node.name in names]
 
     def without_lrm(self, node: str) -> Finding | None:
         """Return a finding if HA can start no guest on a node, although it still recovers guests to it."""
@@ -103,8 +119,3 @@ class Starts:
         for part in sorted({"storages", "ha"} | mapped | bridged):
             if not self._state.knows(part, node):
                 yield f"{part} of {node} could not be read"
-
-
-def _config_at_next_start(config: GuestConfig) -> GuestConfig:
-    """Return the configuration with its pending changes applied, as a start on any node does."""
-    return replace(config.next_start, absent=config.absent, used=config.used) if config.next_start else config

@@ -363,9 +363,18 @@ class Outlooks:
                 start = self.starts.on(item.guest, node.name)
                 if not start.problems:
                     item.best, item.loss = node.name, 0
+                    self._judge_faulty_nodes(item)
                     return
                 problems |= dict.fromkeys(start.problems)
         item.add_problem(f"it cannot start elsewhere: {'; '.join(problems) or 'no other node is online'}")
+
+    def _judge_faulty_nodes(self, item: Outlook) -> None:
+        """Record in ``item`` the nodes on which a fault would prevent its start. HA chooses without knowing them."""
+        for fault in self.starts.faults(item.guest):
+            if item.ha.starts and (item.ha.nodes is None or fault.node in item.ha.nodes):
+                item.add_problem(f"the HA manager may recover it to {fault.node}: {fault.message}")
+            else:
+                item.warnings.append(fault.message)
 
     def _judge_replicated_guest(self, item: Outlook) -> None:
         """Record in ``item`` a replicated guest's best copy, the work it would lose, and any problems."""

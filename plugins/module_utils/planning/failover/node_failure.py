@@ -136,7 +136,7 @@ class NodeFailures:
 
     def __init__(self, movers: MoveBuilder) -> None:
         state = self._state = movers.state
-        self._outlooks = Outlooks(state, state.collected_at, Starts(state, movers), trust_jobs=True)
+        self._outlooks = Outlooks(state.at_next_start(), state.collected_at, Starts(state, movers), trust_jobs=True)
         self._affinity = Affinity.of(state)
         self._ledger = Ledger.of(state, movers.options.thresholds)
         self._ledger.relaxed = True

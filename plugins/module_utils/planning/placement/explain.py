@@ -15,7 +15,7 @@ from ...model.cluster.resources import Guest, Node
 from .capacity import NO_MEMORY, NO_STORAGE, Ledger, ResourceNeed
 from .versions import OLDER_RELEASE
 
-ROOM = frozenset({NO_MEMORY, NO_STORAGE, "memory", "space"})
+ROOM = frozenset({NO_MEMORY, NO_STORAGE, "memory", "space", "space-headroom"})
 """Reasons that are gone when there is room."""
 _PASSING = ROOM | {
     "placement-strict", "ha-rule", "ha-partner", "ha-partner-stuck", "ha-busy", OLDER_RELEASE, "target-too-old",

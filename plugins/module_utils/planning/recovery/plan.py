@@ -12,7 +12,7 @@ from ...common.quantity import format_short_clauses, format_size, join_with_and
 from ...model.cluster.mapping import MAPPING_KINDS
 from ...model.cluster.resources import Guest, Node
 from ...model.cluster.thresholds import Thresholds
-from ...model.guests.guest_config import GuestConfig, parse_guest_config, values_at_start
+from ...model.guests.guest_config import GuestConfig, parse_config_file
 from ...model.guests.placement import Placement, PlacementRule
 from ...model.records.recovery import KIND
 from ...model.replication.jobs import ReplicationJob
@@ -65,8 +65,7 @@ def parse_casualty(guest: Guest, text: str, boot_order: Sequence[str] = ()) -> C
 
     :param boot_order: tags whose guests start first.
     """
-    row = values_at_start(text)
-    config = parse_guest_config(guest.vmid, guest.type, guest.node, row)
+    config = parse_config_file(guest.vmid, guest.type, guest.node, text)
     startup = parse_properties(config.startup or "", "order")
     rank = next((number for number, tag in enumerate(boot_order) if tag in guest.tags), len(boot_order))
     return Casualty(

@@ -107,7 +107,7 @@ def judge_freshness(
     :param intervals: the longest pause of each schedule, in seconds.
     :param remembered: runs of earlier looks by guest and target.
     """
-    known = [replica for replica in replicas if replica.job.removing is None]
+    known = [replica for replica in replicas if replica.job.removing is None or _is_stuck_in_removal(replica)]
     busy: dict[str, float] = defaultdict(float)
     for job in (replica.job for replica in known):
         busy[job.source] += 0 if job.disabled else job.duration
@@ -139,9 +139,15 @@ def judge_freshness(
     return found
 
 
+def _is_stuck_in_removal(replica: Replica) -> bool:
+    return replica.job.removing == "full" and replica.failure is not None
+
+
 def _job_state(replica: Replica, age: int | None, interval: int | None, queue: float, limits: AgeLimits) -> JobState:
     """Return the health of a job, from its failures and the age of its copy."""
     job = replica.job
+    if job.removing:
+        return JobState.FAILING
     if not job.seen:
         return JobState.UNKNOWN
     if replica.broken and (age is None or not job.last_sync):

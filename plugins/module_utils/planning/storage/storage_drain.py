@@ -416,6 +416,7 @@ class _DiskPlacer:
             volume=item.volume,
             machine=process.machine if process is not None else None,
             jobs=self.state.jobs_of(guest.vmid),
+            state=self.state,
             protected=config is not None and config.protection,
             offsite_jobs=tuple(place.job for place in self.state.offsite_of(guest.vmid)),
         )

@@ -1,0 +1,93 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Judges a change by the cluster that it leaves: the audit's checks run before and after it, and what is new counts."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+
+from ..model.moves.disk_move import DiskMove
+from ..model.moves.state_after import state_after, state_before
+from ..model.replication.jobs import ReplicationJob
+from ..model.state import ClusterState
+from ..model.verdicts.replica import replicated_disks
+from . import ha_recovery
+from .disks import REPLICATION, check_replica_lost
+from .finding import Finding, Severity
+from .replication_jobs import NO_SPACE, check_first_copy, job_obstacles
+from .scope import Scope
+
+KINDS = (ha_recovery.LOCAL_DISK, ha_recovery.NO_REPLICA, ha_recovery.STORAGE_MISSING, NO_SPACE)
+"""The kinds of the audit that the move of a disk can report."""
+
+
+def new_findings(before: Iterable[Finding], after: Iterable[Finding]) -> list[Finding]:
+    """Return the findings of which there was none of that kind for their node before."""
+    known = {(found.id, found.node) for found in before}
+    return [found for found in after if (found.id, found.node) not in known]
+
+
+def check_state_after_disk_moves(moves: Sequence[DiskMove]) -> Iterator[Finding]:
+    """Report the replication jobs that would fail afterwards, and what HA could no longer recover."""
+    jobs = [job for job in moves[0].jobs if job.removing is None]
+    if not jobs and not moves[0].guest.managed:
+        return
+    before = state_before(moves)
+    after = state_after(before, moves)
+    broken = [found for job in jobs for found in _check_job(moves, job, before, after)]
+    yield from broken
+    if jobs and not broken:
+        for move in moves:
+            yield from check_replica_lost(move, jobs)
+        yield from _check_new_replicas(moves, jobs, before, after)
+    for found in new_findings(
+        ha_recovery.check_ha_recovery(Scope(before)), ha_recovery.check_ha_recovery(Scope(after))
+    ):
+        yield replace(found, message=f"after the move, {found.message}")
+
+
+def _check_job(
+    moves: Sequence[DiskMove], job: ReplicationJob, before: ClusterState, after: ClusterState
+) -> Iterator[Finding]:
+    """Report what would keep a job from running, and does not yet."""
+    guest, target = moves[0].guest, moves[0].target
+    for found in new_findings(job_obstacles(before, guest, job.target), job_obstacles(after, guest, job.target)):
+        remedy = None
+        if found.storage != target.id:
+            remedy = "set delete: true, because the source stays as an unused disk, without replicate=0"
+        storage = after.storage(found.storage or "")
+        yield REPLICATION.found(
+            f"each run of replication job {job.id} would fail, because afterwards {found.message}",
+            remedy,
+            storage=found.storage,
+            jobs=[job.id],
+            type=storage.type if storage is not None else target.type,
+            cause=found.id,
+        )
+
+
+def _check_new_replicas(
+    moves: Sequence[DiskMove], jobs: Sequence[ReplicationJob], before: ClusterState, after: ClusterState
+) -> Iterator[Finding]:
+    """Report replication targets that lack the space for the volumes which the jobs would copy in full."""
+    guest = moves[0].guest
+    old = {disk.volid for disk in replicated_disks(before, guest.vmid)}
+    # The next run deletes the replica of a volume that is gone, which makes room for its copy in the same pool.
+    replaced = {move.disk.key for move in moves if move.disk.volid in old and _frees_target_pool(move)}
+    disks = [disk for disk in replicated_disks(after, guest.vmid) if disk.volid not in old and disk.key not in replaced]
+    (config,) = after.guest_configs
+    only_new = replace(after, guest_configs=(replace(config, disks=tuple(disks), snapshot_disks=()),))
+    for job in jobs:
+        for found in check_first_copy(only_new, guest, job.target, {}):
+            if found.evidence.get("certain"):
+                yield replace(found, severity=Severity.BLOCK)
+            elif found.node == job.target:
+                yield found
+
+
+def _frees_target_pool(move: DiskMove) -> bool:
+    if move.source is None or move.source.pool is None or move.target.pool is None:
+        return False
+    is_same_pool = move.source.pool.partition("/")[0] == move.target.pool.partition("/")[0]
+    return is_same_pool and (move.delete or move.renamed)

@@ -1,0 +1,90 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A migration is admitted in one way, whether its guest is named, selected, or one of several."""
+
+from contextlib import nullcontext
+
+import pytest
+
+from tests.helpers.by_token import task
+from tests.helpers.client import Lab
+from tests.helpers.inprocess import together
+from tests.helpers.wire import ACCESS, connected, scratch
+from tests.helpers.worker import run_task
+
+SPELLINGS = pytest.mark.parametrize("guests", ["101", "101-102", "101,103"])
+LARGE = {"memory": "24G", "memory_used": "24G", "disk": "shared:8G"}
+REPLICATED = {"disk": "local-zfs:4G", "replicate": {"pve3": {"last_sync": "2h", "schedule": "23:00"}}}
+
+
+@pytest.fixture(autouse=True)
+def own_folder():
+    with scratch():
+        yield
+
+
+def start(subject, others=None):
+    guests = {101: {"node": "pve1", **subject}, 103: {"node": "pve3", "memory": "512M", "disk": "shared:1G"}}
+    nodes = {"pve1": {}, "pve2": {}, "pve3": {"memory": "36G"}}
+    defaults = {"link_speed": "10Gbit", "memory": "256G"}
+    lab = Lab.from_dict({"node_defaults": defaults, "nodes": nodes, "guests": guests | (others or {})})
+    lab.advance(120)
+    lab.gateway.log.clear()
+    return lab
+
+
+def migrate(lab, guests, **options):
+    """Return the result of 101."""
+    result = task(lab, "migrate", guest=guests, target="pve3", **options)
+    return result.get("guests", [result])[0]
+
+
+@SPELLINGS
+@pytest.mark.parametrize("has_switched", [False, True])
+def test_it_waits_for_the_memory_of_a_vm_that_leaves(guests, has_switched):
+    lab = start(LARGE, {100: {"node": "pve3", **LARGE}})
+    lab.post("/nodes/pve3/qemu/100/migrate", {"target": "pve2", "online": 1})
+    while has_switched and lab.cluster.guest(100).node == "pve3":
+        lab.advance(0.1)
+    assert migrate(lab, guests)["moved"]
+    assert 101 in lab.cluster.nodes["pve3"].running
+
+
+@SPELLINGS
+def test_a_refused_migration_runs_no_replication(guests):
+    lab = start(REPLICATED | {"memory": "64G"})
+    assert migrate(lab, guests)["failure"]["kind"] == "blocked"
+    assert lab.gateway.log.writes == 0
+
+
+@SPELLINGS
+def test_the_time_limit_ends_the_wait_for_a_replica(guests):
+    lab = start(REPLICATED)
+    failure = migrate(lab, guests, timeout="1")["failure"]
+    assert (failure["kind"], failure["job"], failure["node"]) == ("timeout", "101-0", "pve1")
+
+
+@SPELLINGS
+def test_it_waits_for_a_replication_run_to_another_node(guests):
+    lab = start(REPLICATED)
+    lab.post("/cluster/replication", {"id": "101-1", "type": "local", "target": "pve2", "rate": 5})
+    lab.advance(70)
+    assert lab.get("/nodes/pve1/replication/101-1/status")["pid"]
+    assert migrate(lab, guests, sync_first=False)["moved"]
+    assert len([item for item in lab.cluster.tasks.of_node("pve1") if item.type == "qmigrate"]) == 1
+
+
+@SPELLINGS
+@pytest.mark.parametrize("mode", ["auto", "restart"])
+@pytest.mark.parametrize("more", [{}, {"ha": True}, {"type": "ct"}], ids=["vm", "ha", "ct"])
+def test_forks_that_ask_for_the_same_migration_all_succeed(guests, mode, more):
+    lab = start({"memory": "1G", "disk": "shared:4G", **more})
+
+    def fork():
+        return run_task("migrate", {**ACCESS, "api_host": ["pve1"], "guest": guests, "target": "pve3", "mode": mode})
+
+    with connected(lab):
+        results = together(lab, fork, fork, fork, using=nullcontext())
+    assert [result["msg"] for result in results if result.get("failed")] == []
+    assert sorted(result["changed"] for result in results) == [False, False, True]
+    assert 101 in lab.cluster.nodes["pve3"].running

@@ -1,0 +1,107 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""After a call that succeeds without a finding of its own, everything that worked before still works.
+
+``python -m tests.integration.predictions.afterwards --cases 5000`` is the long run.
+"""
+
+import argparse
+import copy
+import sys
+from collections import Counter
+
+from ansible_collections.pve.mobility.plugins.module_utils.checks.finding import Severity
+from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.collect import (
+    SnapshotParts,
+    collect_snapshot,
+)
+from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_cluster
+from tests.helpers.by_token import session_of, task
+from tests.helpers.client import Lab
+from tests.helpers.inprocess import reading
+from tests.helpers.wire import scratch
+from tests.integration.predictions.draw_calls import draw_call
+
+HOUR = 3600
+HARMLESS = {"disk-replica-lost", "replica-full-copy", "thin-lost", "snapshots-unsupported", "pending-changes"}
+"""Warnings of a cost, which excuse no harm."""
+
+
+def start(call):
+    lab = Lab.from_dict(copy.deepcopy(call.cluster))
+    lab.advance(60)
+    return lab
+
+
+def audit(lab):
+    with reading(session := session_of(lab)):
+        return check_cluster(collect_snapshot(session, SnapshotParts())).findings
+
+
+def troubles(lab):
+    """Return the jobs that fail, the audit's blocking findings, and the guests that do not start again."""
+    found = {f"the audit blocks: {item.id}" for item in audit(lab) if item.severity is Severity.BLOCK}
+    cluster = lab.cluster
+    nodes = [node.name for node in cluster.nodes.values() if node.up and cluster.quorate(node)]
+    for node in nodes:
+        jobs = lab.get(f"/nodes/{node}/replication", node=node)
+        found |= {f"job {job['id']} fails" for job in jobs if job["fail_count"]}
+    for vmid, guest in list(cluster.fs.vmlist.items()):
+        if guest.node in nodes and not restarts(lab, guest):
+            found.add(f"{vmid} does not start")
+    return found
+
+
+def restarts(lab, guest):
+    for action in ("stop", "start"):
+        path = f"/nodes/{guest.node}/{guest.type}/{guest.vmid}/status/{action}"
+        answer = lab.request("POST", path, node=guest.node)
+        if answer.status == 200:
+            lab.wait_task(answer.data)
+            lab.advance(120 if ":ha" in answer.data else 1)
+    return any(guest.vmid in node.running for node in lab.cluster.nodes.values())
+
+
+def judge(call):
+    """Return how the call has ended, and what it has broken without a word."""
+    lab = start(call)
+    with scratch():
+        result = task(lab, call.module, **call.options)
+        if result.get("failed"):
+            return "refused", set()
+        said = {item["id"] for item in result.get("findings", ()) if item["severity"] != "info"} - HARMLESS
+        if said and said - {item.id for item in audit(start(call))}:
+            return "warned", set()
+        if result.get("warnings") and call.module == "replication_job":
+            return "warned", set()
+        lab.advance(HOUR)
+        again = task(lab, call.module, **call.options)
+    broken = troubles(lab)
+    if broken:
+        untouched = start(call)
+        untouched.advance(HOUR)
+        broken -= troubles(untouched)
+        broken -= {f"job {job} fails" for job in result.get("created", ())}
+    if again["changed"] or again.get("failed"):
+        broken.add(f"a second call is not ok: {again.get('msg', 'changed')}")
+    return "changed" if result["changed"] else "ok", broken
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--cases", type=int, default=5000)
+    parser.add_argument("--first", type=int, default=0, help="the first seed")
+    options = parser.parse_args()
+    counts = Counter()
+    for seed in range(options.first, options.first + options.cases):
+        call = draw_call(seed)
+        end, broken = judge(call)
+        counts["wrong" if broken else end] += 1
+        if broken:
+            print(f"seed {seed}: {'; '.join(sorted(broken))}\n{call.text()}", flush=True)
+    print(", ".join(f"{count} {end}" for end, count in counts.most_common()))
+    return int(counts["wrong"] > 0)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

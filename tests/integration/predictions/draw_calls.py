@@ -1,0 +1,120 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Random clusters with replicas, pending changes and uneven nodes, and a random call of one of the core modules."""
+
+import itertools
+import random
+from dataclasses import dataclass
+
+import yaml
+
+from pve_lab.cluster_file import load
+from pve_lab.cluster_file.reader import ClusterFileError
+from tests.integration.predictions.draw import GUEST, LOCAL, SHARED, draw
+
+
+@dataclass(frozen=True)
+class Call:
+    cluster: dict
+    module: str
+    options: dict
+
+    def text(self):
+        return f"# {self.module}: {self.options}\n" + yaml.safe_dump(self.cluster, default_flow_style=None, width=120)
+
+
+def draw_call(seed):
+    is_twisted = seed % 4 == 0
+    for attempt in itertools.count():
+        rng = random.Random(f"{seed} {attempt}")
+        cluster = draw(seed).cluster if is_twisted else _cluster_with_replicas(rng)
+        try:
+            load(cluster)
+        except ClusterFileError:
+            assert attempt < 50
+            continue
+        module, options = rng.choice([_migrate, _move_disk, _move_disk, _replication_job])(rng, cluster)
+        return Call(cluster, module, {"guest": str(GUEST), **options})
+
+
+def _cluster_with_replicas(rng):
+    names = ["pve1", "pve2", "pve3"][: rng.choice([2, 3])]
+    storages = {
+        "tank": LOCAL["zfspool"] | {"size": "100G", "sparse": True},
+        "fast": LOCAL["zfspool"] | {"pool": "fast", "size": "100G", "sparse": rng.random() < 0.7},
+        "thin": LOCAL[rng.choice(["lvmthin", "lvm", "dir"])] | {"size": "100G"},
+        "nas": SHARED[rng.choice(list(SHARED))] | {"size": "1T"},
+    }
+    uneven = [
+        {"nodes": ["pve1"]},
+        {"per_node": {"pve2": {"missing": True}}},
+        {"per_node": {"pve2": {"used": f"{rng.randint(90, 99)}G"}}},
+    ]
+    if rng.random() < 0.5:
+        storages["fast"] |= rng.choice(uneven)
+    nodes = {name: {"memory": "32G"} for name in names}
+    network = {"eno1": {}, "vmbr0": {"ports": "eno1", "address": "10.0.0.11/24"}, "vmbr1": {}}
+    nodes["pve1"] |= {"address": "10.0.0.11", "network": network}
+    guests = {GUEST: _guest(rng, names), 101: {"node": "pve2", "memory": "1G", "disk": "tank:1G"}}
+    if rng.random() < 0.3:
+        guests[101] |= {"disk": rng.choice(["tank:1G", "fast:1G"]), "replicate": ["pve1"]}
+    if "hugepages" in guests[GUEST]:
+        guests[101] |= {"memory": "16G", "memory_used": f"{rng.choice([2, 16])}G"}
+    release = rng.choice(["8.4", "9.2", "9.2", "9.3"])
+    return {"node_defaults": {"release": release}, "nodes": nodes, "storages": storages, "guests": guests}
+
+
+def _guest(rng, names):
+    is_replicated = rng.random() < 0.6
+    first = "tank" if is_replicated else rng.choice(["tank", "fast", "thin", "nas"])
+    second = rng.choice(["tank:4G", "nas:4G", "nas:8G", "thin:4G,replicate=0", "fast:4G,replicate=0"])
+    guest = {"node": "pve1", "memory": "1G", "running": rng.random() < 0.7}
+    if rng.random() < 0.7:
+        guest |= {"scsi0": f"{first}:4G", "scsi1": second}
+        extras = [
+            {"pending": {"net0": "virtio=BC:24:11:00:00:09,bridge=vmbr1"}},
+            {"pending": {"cores": 2}},
+            {"hugepages": "2", "numa": 1, "memory": "20G", "memory_used": "1G"},
+            {"snapshots": ["before"]},
+        ]
+        if rng.random() < 0.4:
+            guest |= rng.choice(extras)
+    else:
+        guest |= {"type": "ct", "rootfs": f"{first}:2G", "mp0": f"{second},mp=/srv"}
+    if is_replicated:
+        guest["replicate"] = rng.sample(names[1:], rng.randint(1, len(names) - 1))
+    if rng.random() < 0.1:
+        guest["ha"] = True
+    return guest
+
+
+def _other_nodes(cluster):
+    return [name for name in cluster["nodes"] if name != cluster["guests"][GUEST]["node"]]
+
+
+def _storages(cluster):
+    return [name for name, storage in cluster["storages"].items() if "images" in storage.get("content", "")]
+
+
+def _migrate(rng, cluster):
+    options = {"target": rng.choice(_other_nodes(cluster)), "mode": rng.choice(["auto", "auto", "restart"])}
+    if rng.random() < 0.3:
+        options["target_storage"] = rng.choice(_storages(cluster))
+    if rng.random() < 0.3:
+        options["guest"] = f"{GUEST}-{GUEST + 1}"
+    return "migrate", options
+
+
+def _move_disk(rng, cluster):
+    keys = [key for key in cluster["guests"][GUEST] if key.startswith(("scsi", "virtio", "sata", "rootfs", "mp"))]
+    disks = rng.sample(keys, rng.randint(1, len(keys))) if keys else ["scsi0"]
+    storage = rng.choice(_storages(cluster))
+    return "move_disk", {"disk": disks, "storage": storage, "delete": rng.random() < 0.5, "allow_stop": True}
+
+
+def _replication_job(rng, cluster):
+    others = _other_nodes(cluster)
+    if rng.random() < 0.25:
+        return "replication_job", {"state": "absent", "cleanup": rng.choice(["full", "keep", "force"])}
+    replicas = [cluster["guests"][GUEST]["node"], *rng.sample(others, rng.randint(1, len(others)))]
+    return "replication_job", {"replicas": replicas, "wait_for_sync": rng.random() < 0.5}
