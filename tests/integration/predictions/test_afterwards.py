@@ -1,0 +1,35 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""After a green call of migrate, move_disk or replication_job, everything that worked before still works."""
+
+from unittest import mock
+
+import pytest
+
+from ansible_collections.pve.mobility.plugins.module_utils.checks.effects import DISKS_CHANGE_STORAGE
+from tests.integration.predictions.afterwards import judge
+from tests.integration.predictions.draw_calls import draw_call
+
+FOUND = (7, 70, 201, 225, 241, 274, 317, 343, 346, 363, 371, 390)
+"""The seeds that have found a fault."""
+
+
+def assert_nothing_breaks(seeds):
+    for seed in seeds:
+        call = draw_call(seed)
+        _end, broken = judge(call)
+        assert not broken, f"seed {seed}\n{call.text()}"
+
+
+@pytest.mark.parametrize("first", range(0, 400, 50))
+def test_random_calls(first):
+    assert_nothing_breaks(range(first, first + 50))
+
+
+def test_calls_that_have_found_a_fault():
+    assert_nothing_breaks(FOUND)
+
+
+def test_a_job_that_breaks_without_a_finding_is_noticed():
+    with mock.patch.object(DISKS_CHANGE_STORAGE, "checks", []):
+        assert judge(draw_call(70)) == ("changed", {"job 100-0 fails"})
