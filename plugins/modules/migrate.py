@@ -48,7 +48,7 @@ options:
       - ID (VMID) of the guest, or its name if that is unique in the cluster.
       - V(100-105), V(web*), V(tags=web) and V(all) select several.
         See R(Input, ansible_collections.pve.mobility.docsite.input).
-      - With several guests, RV(guests) has the result for each. Only three equal failures stop the others, and a
+      - With a list or a selector, RV(guests) has the result for each. Only three equal failures stop the others, and a
         guest whose migration has failed is tried on the next node in O(target).
     type: list
     aliases: [guests]

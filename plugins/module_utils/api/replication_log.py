@@ -5,7 +5,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from ..model.replication.jobs import ReplicationJob
@@ -40,7 +40,7 @@ def log_lines(rows: Iterable[Mapping[str, Any]]) -> list[str]:
 
 def cause_in_log(job: ReplicationJob, log: Iterable[str]) -> str:
     """Return why the last run failed. The job's error is often only a command and its exit code."""
-    lines = list(log)
+    lines = list(_without_cleanup_on_target(log))
     error = " ".join((job.error or "no reason given").split())
     cause = explain_error(error, lines)
     if cause == error and _SSH_FAILED.search(error):
@@ -49,6 +49,15 @@ def cause_in_log(job: ReplicationJob, log: Iterable[str]) -> str:
     if sent and "dataset is busy" in cause:
         cause = f"{sent[-1]} was not received ({cause})"
     return cause
+
+
+def _without_cleanup_on_target(log: Iterable[str]) -> Iterator[str]:
+    """Leave out that the target does not find the dataset which it has failed to receive. The source has it."""
+    previous = ""
+    for line in log:
+        if not ("cannot receive" in previous and line.endswith("dataset does not exist")):
+            yield line
+        previous = line
 
 
 def read_failure(session: Session, job: ReplicationJob) -> JobFailure:

@@ -23,9 +23,14 @@ KINDS = (ha_recovery.LOCAL_DISK, ha_recovery.NO_REPLICA, ha_recovery.STORAGE_MIS
 
 
 def new_findings(before: Iterable[Finding], after: Iterable[Finding]) -> list[Finding]:
-    """Return the findings of which there was none of that kind for their node before."""
-    known = {(found.id, found.node) for found in before}
-    return [found for found in after if (found.id, found.node) not in known]
+    """Return the findings of which there was none before of that kind, for that node and that part of the guest."""
+    known = set(map(_subject, before))
+    return [found for found in after if _subject(found) not in known]
+
+
+def _subject(found: Finding) -> tuple[str, str | None, str | None]:
+    part = found.evidence.get("key") or found.evidence.get("device") or found.storage
+    return found.id, found.node, part
 
 
 def check_state_after_disk_moves(moves: Sequence[DiskMove]) -> Iterator[Finding]:

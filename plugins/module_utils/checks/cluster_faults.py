@@ -15,7 +15,12 @@ from . import network, shared_flag, storage
 from .finding import Finding, Severity
 from .scope import Scope
 
-_CHECKS = (storage.check_move_storages, shared_flag.check_really_shared, network.check_network_devices)
+_CHECKS = (
+    storage.check_move_storages,
+    shared_flag.check_really_shared,
+    network.check_network_devices,
+    network.check_bridges_lead_to_same_lan,
+)
 _FAULTS = frozenset(kind.id for kind in (storage.INACTIVE, storage.CONTENT, shared_flag.NOT_SHARED))
 
 
@@ -42,14 +47,17 @@ def faults_on(state: ClusterState, guest: Guest, node: Node) -> Iterator[Finding
     move = MoveFacts(guest=guest, target=node, mode=Mode.RESTART, precondition=Precondition(False), state=state)
     for check in _CHECKS:
         for found in check(move):
-            is_fault = found.id in _FAULTS or found.evidence.get("inactive")
-            if not is_fault or found.node != node.name:
-                continue
-            remedy = found.remedy
-            if found.id == storage.INACTIVE.id:
-                # A migration also offers to accept the risk.
-                remedy = storage.remedy_for_inactive(state, str(found.storage), node.name)
-            yield replace(found, severity=Severity.WARN, remedy=remedy)
+            if found.node == node.name and _is_fault(state, found):
+                yield replace(found.in_plan(with_offer=False), severity=Severity.WARN)
+
+
+def _is_fault(state: ClusterState, found: Finding) -> bool:
+    """Return whether something is broken. A storage or a bridge that a node lacks may be so by design."""
+    if found.id == storage.NOT_ON_SOURCE.id:
+        # One that is only inactive has that finding too.
+        definition = state.storage(found.storage or "")
+        return definition is not None and not definition.on(str(found.node))
+    return found.id in _FAULTS or bool(found.evidence.get("inactive") or found.evidence.get("other_lan"))
 
 
 def _sample_guests(state: ClusterState) -> Iterator[Guest]:
@@ -59,7 +67,7 @@ def _sample_guests(state: ClusterState) -> Iterator[Guest]:
         config = state.config(guest.vmid)
         if config is None:
             continue
-        uses = {("bridge", nic.bridge) for nic in config.after_restart.nics}
+        uses = {("VLAN" if nic.tag else "bridge", nic.bridge) for nic in config.after_restart.nics}
         for disk in config.after_restart.disks:
             uses.add((f"{guest.type} {disk.kind.value}", disk.storage))
         if not uses <= covered:

@@ -174,8 +174,8 @@ DISKS_CHANGE_STORAGE: Effect[Sequence[DiskMove]] = Effect(
         disks.check_target_storage,
         disks.check_ha_rebalancing,
         protection.check_offsite_for_disk_moves,
-        disks.check_each_disk,
         afterwards.check_state_after_disk_moves,
+        disks.check_each_disk,
         disks.check_disk_space,
         disks.check_target_pool,
     ]

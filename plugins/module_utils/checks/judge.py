@@ -176,7 +176,7 @@ def _judge_next_start(move: MoveFacts, known: Sequence[Finding]) -> Iterator[Fin
         if found.severity is Severity.BLOCK:
             message = f"at its next start, with its pending changes, {found.message}"
             remedy = f"revert those changes, or provide what they need on {move.target.name}"
-            yield replace(found, message=message, remedy=remedy, severity=Severity.WARN)
+            yield replace(found.with_other_remedy(remedy), message=message, severity=Severity.WARN)
 
 
 def _judge_effect(move: MoveFacts, effect: Effect[MoveFacts]) -> Iterator[Finding]:

@@ -167,7 +167,9 @@ def _report_missing_bridge(
 
 def check_bridges_lead_to_same_lan(move: MoveFacts) -> Iterator[Finding]:
     """Report bridges of another network. That is for one cluster: between two, the user maps the bridges."""
-    for nic in move.config.nics if move.config is not None else ():
+    if move.config is None:
+        return
+    for nic in move.config.nics:
         bridge = move.state.interface(move.target.name, nic.bridge) if nic.bridge else None
         if bridge is not None and bridge.active:
             yield from _check_same_lan(move, nic, bridge)
@@ -189,6 +191,7 @@ def _check_same_lan(move: MoveFacts, nic: Nic, bridge: Interface) -> Iterator[Fi
             **about_device(nic, target),
             bridges=sorted(move.state.bridges.get(target) or ()),
             inactive=False,
+            other_lan=True,
         )
 
 

@@ -85,7 +85,7 @@ def judge_pool(
         yield HEADROOM.found(
             f"{where} would be full after {what}, with {left} of {format_size(pool.total)} free, and that stops the"
             " guests and replicas there",
-            f"{HEADROOM.remedy}. To take the risk, set accept={HEADROOM.id}",
+            f"free space there, or take the risk with accept={HEADROOM.id}",
             severity=Severity.BLOCK,
             node=pool.node,
             storage=pool.storage,

@@ -12,6 +12,7 @@ from ..common.propstring import natural_sort_key
 from ..common.quantity import join_with_and
 from ..model.cluster.resources import Guest
 from ..model.cluster.thresholds import Thresholds
+from ..model.guests.guest_config import GuestConfig
 from ..model.moves.move import MoveFacts
 from ..model.records.recovery import holding_recovery_node, recover_node_command
 from ..model.replication.jobs import ReplicationJob
@@ -72,7 +73,9 @@ def check_target_replica(move: MoveFacts) -> Iterator[Finding]:
 
 def _check_unreplicable_disks(move: MoveFacts, job: ReplicationJob) -> Iterator[Finding]:
     """Report disks that make the job to the target fail, and with it the move."""
-    for disk, where in unreplicable_disks(move.state, move.guest.vmid):
+    # The shutdown of a VM applies its pending changes before the job runs.
+    config = move.config if move.restarts_vm else move.state.config(move.guest.vmid)
+    for disk, where in unreplicable_disks(move.state, config):
         yield CANNOT.found(
             f"{disk.key} of {move.guest.label} is on {where} and cannot be replicated, so job {job.id} fails, and with"
             f" it the migration to {move.target.name}",
@@ -85,9 +88,8 @@ def _check_unreplicable_disks(move: MoveFacts, job: ReplicationJob) -> Iterator[
         )
 
 
-def unreplicable_disks(state: ClusterState, vmid: int) -> Iterator[tuple[Disk, str]]:
+def unreplicable_disks(state: ClusterState, config: GuestConfig | None) -> Iterator[tuple[Disk, str]]:
     """Return disks that make replication fail, each with its storage or path (docs/proxmox-ve.md §6.1, §6.4)."""
-    config = state.config(vmid)
     if config is None:
         return
     for disk in config.all_disks:
@@ -106,7 +108,9 @@ def unreplicable_disk_remedy(state: ClusterState, vmid: int, disk: Disk) -> str:
     snapshots = ", ".join(config.snapshots_of(disk)) if config is not None else ""
     if snapshots and (not disk.replicate or (config is not None and disk not in config.disks)):
         return f"delete snapshot {snapshots}, in which it is still to be replicated"
-    if disk.kind is DiskKind.UNUSED:
+    if disk.kind is DiskKind.UNUSED and config is not None and disk.key in config.pending_keys:
+        fix = f"revert the pending change of {disk.key}, which makes it an unused disk"
+    elif disk.kind is DiskKind.UNUSED:
         fix = f"remove {disk.key} if it is no longer needed"
     else:
         alternative = "move it to ZFS or shared storage, or " if disk.storage else ""

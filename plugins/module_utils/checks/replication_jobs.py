@@ -278,7 +278,7 @@ def _check_receiving_pools(
 
 def check_unsupported_disks(state: ClusterState, guest: Guest) -> Iterator[Finding]:
     """Report disks for which Proxmox VE refuses any replication job of the guest."""
-    for disk, where in unreplicable_disks(state, guest.vmid):
+    for disk, where in unreplicable_disks(state, state.config(guest.vmid)):
         yield UNSUPPORTED.found(
             f"{disk.key} of {guest.label} is on {where}, which cannot be replicated",
             unreplicable_disk_remedy(state, guest.vmid, disk),

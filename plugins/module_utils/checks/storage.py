@@ -11,7 +11,6 @@ from typing import Any
 from ..model.moves.discs import inserted_images, why_disc_stays
 from ..model.moves.move import Mode, MoveFacts
 from ..model.moves.volume_transfer import VolumeTransfer
-from ..model.state import ClusterState
 from ..model.storage.disk import DiskKind
 from ..model.storage.storages import DISK_CONTENT, Storage, accepted_disk_content, storage_aliases
 from .finding import Finding, Kind, Severity
@@ -248,23 +247,15 @@ def _check_on_target(move: MoveFacts, storage: Storage, use: _StorageUse) -> Ite
     yield from _check_content_types(move, storage, use)
     status = move.state.storage_on(storage.id, target.name)
     if status is not None and not status.active and target.online and use.used:
+        if_by_design = "" if storage.shared else ", or restrict it to the nodes that have it"
         needed = use.copied or move.mode is not Mode.OFFLINE
         yield INACTIVE.found(
             f"storage {storage.id} is not active on {target.name}, but {move.guest.label} needs it for {use.listed}",
-            remedy_for_inactive(move.state, storage.id, target.name),
+            f"check on {target.name} why the storage is not available (pvesm status){if_by_design}",
             severity=Severity.BLOCK if needed else Severity.WARN,
             node=target.name,
             storage=storage.id,
         ).unsure(MAYBE_SLOW)
-
-
-def remedy_for_inactive(state: ClusterState, name: str, node: str) -> str:
-    """Return what to do about a storage that is enabled on a node, but not active."""
-    remedy = f"check on {node} why the storage is not available (pvesm status)"
-    storage = state.storage(name)
-    if storage is not None and not storage.shared:
-        remedy += ", or restrict it to the nodes that have it"
-    return remedy
 
 
 _WHAT = {"images": "VM disks", "rootdir": "container volumes", "iso": "ISO images"}

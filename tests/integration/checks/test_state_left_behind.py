@@ -74,6 +74,7 @@ def test_a_bridge_is_another_lan_only_if_the_subnet_is_on_another_bridge(has_our
     address = "192.0.2.12" if has_our_subnet else "198.51.100.12"
     nodes = {"pve1": {"address": "192.0.2.11", "network": ours}, "pve2": {"address": address, "network": theirs}}
     lab = start({"disk": "nas:1G"}, nodes=nodes)
+    assert bool(audit(lab, "bridge-missing")) == has_our_subnet
     if has_our_subnet:
         assert "192.0.2.0/24 is on vmbr0 of pve1, but on vmbr1" in fails(lab, "migrate", guest="100", target="pve2")
     else:
@@ -196,8 +197,8 @@ def test_a_live_migration_warns_of_pending_changes_that_the_target_cannot_start(
     assert [found["severity"] for found in findings if found["evidence"].get("bridge") == "vmbr9"] == ["warn"]
 
 
-def with_pending_local_disk():
-    lab = start({"disk": "nas:1G", "unused0": "thin:1G", "pending": {"sata1": "thin:vm-100-disk-0"}})
+def with_pending_local_disk(key="sata1"):
+    lab = start({"disk": "nas:1G", "unused0": "thin:1G", "pending": {key: "thin:vm-100-disk-0"}})
     sh(lab, "pve1", "sed -i -E -e /^unused0/d /etc/pve/nodes/pve1/qemu-server/100.conf")
     return lab
 
@@ -207,10 +208,12 @@ def test_the_failover_check_counts_a_pending_disk():
     assert (row["ok"], row["data"]) == (False, "local")
 
 
-def test_a_recovery_counts_a_pending_disk():
-    lab = recovery_case.kill(with_pending_local_disk())
+@pytest.mark.parametrize("key", ["sata1", "scsi0"])
+def test_a_recovery_only_drops_the_pending_disk_that_is_lost(key):
+    lab = recovery_case.kill(with_pending_local_disk(key))
     (row,) = recovery_case.recover(lab, accept=["missing-disk"])["guests"]
-    assert row["missing"] == ["sata1"]
+    assert row["missing"] == [f"pending {key}"]
+    assert lab.cluster.config(lab.cluster.guest(100)).current["scsi0"].startswith("nas:")
     assert [vmid for vmid, _node in recovery_case.running(lab)] == [100]
 
 
@@ -229,3 +232,22 @@ def test_the_audit_reports_a_storage_that_is_only_marked_as_shared():
     lab.advance(30)
     assert "shared-flag" in blocking(task(lab, "migrate", guest="100", target="pve3"))
     assert [found.node for found in audits.audit(lab, "shared-flag")] == ["pve3"]
+
+
+def test_the_audit_reports_a_disabled_storage_that_is_in_use():
+    lab = start({"disk": "nas:1G"})
+    lab.put("/storage/nas", {"disable": 1})
+    assert [found.storage for found in audits.audit(lab, "storage-not-on-source")] == ["nas"]
+
+
+def test_one_disk_that_breaks_a_job_does_not_excuse_the_next():
+    lab = start({"disks": {"scsi0": "tank:4G", "scsi1": "nas:4G"}, "replicate": ["pve2"]})
+    move = {"guest": "100", "storage": "thin", "delete": True}
+    succeeds(lab, "move_disk", disk=["scsi1"], accept=["disk-leaves-replication"], **move)
+    assert blocking(task(lab, "move_disk", disk=["scsi0"], **move)) == {"disk-leaves-replication"}
+
+
+def test_a_vm_is_not_shut_down_if_that_detaches_a_disk_which_its_job_cannot_copy():
+    disks = {"scsi0": "tank:4G", "sata1": "thin:4G,replicate=0"}
+    lab = start({"disks": disks, "replicate": ["pve2"], "pending": {"delete": "sata1"}})
+    assert blocking(task(lab, "migrate", guest="100", target="pve2", mode="restart")) == {"replica-impossible"}

@@ -39,6 +39,22 @@ def migrate(lab, guests, **options):
     return result.get("guests", [result])[0]
 
 
+def in_three_forks(lab, **options):
+    def fork():
+        return run_task("migrate", {**ACCESS, "api_host": ["pve1"], "target": "pve3", **options})
+
+    with connected(lab):
+        return together(lab, fork, fork, fork, using=nullcontext())
+
+
+def after(lab, seconds, deed):
+    def wait_and_act():
+        yield lab.engine.sleep(seconds)
+        deed()
+
+    lab.engine.spawn(wait_and_act())
+
+
 @SPELLINGS
 @pytest.mark.parametrize("has_switched", [False, True])
 def test_it_waits_for_the_memory_of_a_vm_that_leaves(guests, has_switched):
@@ -79,12 +95,42 @@ def test_it_waits_for_a_replication_run_to_another_node(guests):
 @pytest.mark.parametrize("more", [{}, {"ha": True}, {"type": "ct"}], ids=["vm", "ha", "ct"])
 def test_forks_that_ask_for_the_same_migration_all_succeed(guests, mode, more):
     lab = start({"memory": "1G", "disk": "shared:4G", **more})
-
-    def fork():
-        return run_task("migrate", {**ACCESS, "api_host": ["pve1"], "guest": guests, "target": "pve3", "mode": mode})
-
-    with connected(lab):
-        results = together(lab, fork, fork, fork, using=nullcontext())
+    results = in_three_forks(lab, guest=guests, mode=mode)
     assert [result["msg"] for result in results if result.get("failed")] == []
     assert sorted(result["changed"] for result in results) == [False, False, True]
     assert 101 in lab.cluster.nodes["pve3"].running
+
+
+def test_forks_that_do_not_wait_all_succeed():
+    results = in_three_forks(start({"disk": "shared:4G", "ha": True}), guest="101", wait=False)
+    assert [result["msg"] for result in results if result.get("failed")] == []
+
+
+@pytest.mark.parametrize("effect", ["crash", {"fail": "no luck"}])
+def test_forks_share_the_failure_of_their_migration(effect):
+    lab = start({"disk": "shared:4G"})
+    lab.cluster.faults.add({"task": "qmigrate", "effect": effect, "count": 1})
+    assert [result["failure"]["kind"] for result in in_three_forks(lab, guest="101")] == ["task_failed"] * 3
+    assert len([item for item in lab.cluster.tasks.of_node("pve1") if item.type == "qmigrate"]) == 1
+
+
+@SPELLINGS
+def test_a_vm_that_dies_while_it_waits_is_a_failure(guests):
+    lab = start(REPLICATED)
+    after(lab, 10, lambda: lab.cluster.nodes["pve1"].running.pop(101))
+    failure = migrate(lab, guests)["failure"]
+    assert (failure["kind"], failure["status"]) == ("task_failed", "stopped")
+
+
+@SPELLINGS
+def test_an_api_host_that_dies_ends_the_wait_for_a_replica(guests):
+    lab = start(REPLICATED)
+    after(lab, 10, lambda: lab.cluster.power_off(lab.cluster.nodes["pve1"]))
+    assert migrate(lab, guests)["failure"]["kind"] == "node_unreachable"
+
+
+def test_a_selected_guest_is_tried_on_the_next_target():
+    lab = start({"disk": "shared:4G"})
+    lab.cluster.faults.add({"task": "qmigrate", "effect": {"fail": "no luck"}, "count": 1})
+    (row,) = task(lab, "migrate", guest="101-102", target=["pve3", "pve2"])["guests"]
+    assert (row["moved"], row["node"]) == (True, "pve2")

@@ -135,3 +135,15 @@ def test_a_run_that_fails_is_told_with_its_cause_from_the_log() -> None:
     assert "could not activate storage 'zp', zfs error: cannot import 'tank'" in error.value.message
     assert "ssh" not in error.value.message
     assert "The guest was not migrated" in error.value.message
+
+
+def test_a_first_copy_that_fails_does_not_blame_the_original():
+    node = Node1(OLD, {**OLD, "fail_count": 3, "error": SSH})
+    node.log = [
+        "cannot receive: failed to read from stream",
+        "cannot open 'tank/data/vm-103-disk-0': dataset does not exist",
+        "command 'zfs recv -F -x encryption -- tank/data/vm-103-disk-0' failed: exit code 1",
+    ]
+    with pytest.raises(TaskFailed) as error:
+        sync_replica(node, job(last_sync=100, fail_count=2))
+    assert "see the log of job" in error.value.message and "lacks a disk" not in error.value.message

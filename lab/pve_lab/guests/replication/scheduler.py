@@ -51,7 +51,7 @@ class Replication:
         due: dict[str, bool] = defaultdict(bool)
         for job in jobs(cluster).values():
             entry = cluster.guest(job.guest)
-            if entry is None or due[entry.node]:
+            if entry is None or entry.node not in cluster.nodes or due[entry.node]:
                 continue
             node = cluster.nodes[entry.node]
             when = next_sync(cluster, node, job)

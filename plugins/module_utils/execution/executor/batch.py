@@ -19,7 +19,7 @@ from ...planning.placement.flooding import flooding_findings
 from ...planning.placement.moves import judge_cluster_scope
 from ...planning.placement.plan import Plan
 from ...planning.placement.policy import Policy
-from ...planning.placement.progress import initial_guest_states
+from ...planning.placement.progress import DONE, initial_guest_states
 from ...planning.placement.spread import plan_spread
 from ...work.claims import Claims
 from ...work.engine import poll_until_over
@@ -37,7 +37,7 @@ from ..move.prepare import MoveContext, MoveDecision, decide_move, snapshot_for_
 from ..move.request import MoveRequest
 from ..move.thin_space import ThinSpace, settle_thin_space
 from ..move.way import check_sync_and_storage_rights, put_discs_back, require_rights_for_way
-from .batch_result import GuestOutcome, Result, combined_result, outcome_of_move
+from .batch_result import MigrationOutcome, Result, combined_result, outcome_of_move
 from .journal import UnsavedJournal
 from .other_runs import OtherRuns
 from .requested import RequestedMoves, require_followed_if_restarted
@@ -59,7 +59,16 @@ def migrate_one(
     :param wait: whether to follow the move to its end. If not, ``follow`` in the result is the handle.
     :raises MobilityError: the move was refused or has failed. The error says where the guest is now.
     """
-    batch = _Batch(session, request, policy or Policy(), report, [request.guest], check=check, follows=wait)
+    batch = _Batch(
+        session,
+        request,
+        policy or Policy(),
+        report=report,
+        typed=[request.guest],
+        check=check,
+        fails_at_once=True,
+        follows=wait,
+    )
     (found,) = batch.run()
     if found.error is not None:
         raise found.error
@@ -82,7 +91,7 @@ def migrate_all(
     :param lenient: whether a placement rule may select no guest, or name a node that is gone; see
         :func:`build_placement`.
     """
-    batch = _Batch(session, request, policy, report, typed, check=check, lenient=lenient)
+    batch = _Batch(session, request, policy, report=report, typed=typed, check=check, lenient=lenient)
     rows = [{"name": name, **found.as_row()} for name, found in zip(typed, batch.run(), strict=True)]
     return batch.completed(combined_result(rows))
 
@@ -91,6 +100,7 @@ def migrate_all(
 class _Batch:
     """One call of ``migrate``. One failure stops no other guest.
 
+    :ivar fails_at_once: see :class:`RequestedMoves`.
     :ivar pending: the guests that are not on a target yet, by VMID.
     :ivar outcomes: what has come of each guest, by VMID.
     """
@@ -102,9 +112,10 @@ class _Batch:
     typed: Sequence[str]
     check: bool
     follows: bool = True
+    fails_at_once: bool = False
     lenient: bool = False
     pending: dict[int, Guest] = field(default_factory=dict)
-    outcomes: dict[int, GuestOutcome] = field(default_factory=dict)
+    outcomes: dict[int, MigrationOutcome] = field(default_factory=dict)
     warnings: list[str] = field(default_factory=list)
     thin_space: ThinSpace = field(default_factory=ThinSpace)
 
@@ -112,7 +123,7 @@ class _Batch:
     def is_single(self) -> bool:
         return len(self.typed) == 1
 
-    def run(self) -> list[GuestOutcome]:
+    def run(self) -> list[MigrationOutcome]:
         """Move the guests, or only check the moves, and return their outcomes in the order of ``typed``."""
         seen = read_resources(self.session)
         policy = resolve_placement(self.policy, seen.guests, seen.nodes, lenient=self.lenient)
@@ -124,7 +135,7 @@ class _Batch:
                 for target in self.request.targets:
                     find_node(seen, target)
             except MobilityError as error:
-                unknown[name] = GuestOutcome(error=error)
+                unknown[name] = MigrationOutcome(error=error)
                 continue
             vmids[name] = guest.vmid
             if self._is_settled(guest, seen):
@@ -207,11 +218,11 @@ class _Batch:
             self.outcomes[move.guest] = found
             if found.error is None:
                 arriving[move.guest] = found.result["target"]
-            elif not self.is_single:
+            elif not self.fails_at_once:
                 self.report.say(f"  {move.label}  cannot be migrated: {found.error.message}", "red")
         self._take_closing_look()
 
-    def _judge_without_moving(self, guest: Guest, request: MoveRequest, around: MoveContext) -> GuestOutcome:
+    def _judge_without_moving(self, guest: Guest, request: MoveRequest, around: MoveContext) -> MigrationOutcome:
         """Return the outcome in check mode, or that of a guest on its target, which a move may have left paused."""
         start = GuestStart(guest, ran=False)
         try:
@@ -224,8 +235,8 @@ class _Batch:
                 require_followed_if_restarted(decision.moving, follows=self.follows)
                 self._check_rest_of_move(decision, around.seen)
         except MobilityError as error:
-            return GuestOutcome(error=error, start=start)
-        return GuestOutcome(result, start=None if self.check else replace(start, targets=request.targets))
+            return MigrationOutcome(error=error, start=start)
+        return MigrationOutcome(result, start=None if self.check else replace(start, targets=request.targets))
 
     def _check_rest_of_move(self, decision: MoveDecision, seen: Resources) -> None:
         """Raise the error in which a move would end that has passed its checks. Otherwise show its cost."""
@@ -248,7 +259,7 @@ class _Batch:
             if not self.follows and moves.followers and silence is None:
                 for number, follower in moves.followers.items():
                     result = moves.state.entries[number].decided | outcome.started_values(follower.moving)
-                    self.outcomes[follower.moving.vmid] = GuestOutcome(result)
+                    self.outcomes[follower.moving.vmid] = MigrationOutcome(result)
                 return
             moves.end_open_moves(silence)
         self._note_outcomes(moves)
@@ -280,7 +291,8 @@ class _Batch:
             limits=plan.limits,
             request=self.request,
             report=self.report,
-            is_single=self.is_single,
+            fails_at_once=self.fails_at_once,
+            ran={vmid for vmid, guest in self.pending.items() if guest.status == "running"},
             # The shared snapshot cannot say whether a task still runs when the guest's turn has come.
             read_apart={vmid for vmid in self.pending if self.is_single or before.tasks_of(vmid)},
             follows=self.follows,
@@ -305,8 +317,8 @@ class _Batch:
         entries = moves.state.entries.values()
         ran = []
         for entry in entries:
-            is_concerned = entry.ran or (not entry.started and self.session.written.made)
-            if is_concerned and self.pending[entry.move.guest].status == "running":
+            is_refused = entry.stage != DONE and not entry.started and not self.session.written.made
+            if entry.move.guest in moves.ran and not is_refused:
                 ran.append(entry.move.guest)
         starts = {start.guest.vmid: start for start in initial_guest_states(entries, ran)}
         for entry in entries:
@@ -323,4 +335,4 @@ class _Batch:
         self.warnings += warnings
         for start in starts:
             vmid = start.guest.vmid
-            self.outcomes[vmid].add_end(start, ends[vmid], warnings if self.is_single else ())
+            self.outcomes[vmid].add_end(start, ends[vmid], warnings if self.fails_at_once else ())

@@ -19,7 +19,7 @@ Result = dict[str, Any]
 
 
 @dataclass(slots=True)
-class GuestOutcome:
+class MigrationOutcome:
     """What has come of one guest.
 
     :ivar start: what the closing look compares the guest with; None if it needs none.
@@ -51,21 +51,21 @@ class GuestOutcome:
         return row
 
 
-def outcome_of_move(entry: DrainMove, start: GuestStart, targets: tuple[str, ...]) -> GuestOutcome:
+def outcome_of_move(entry: DrainMove, start: GuestStart, targets: tuple[str, ...]) -> MigrationOutcome:
     """Return the outcome of a move that the executor has ended, or given up."""
     move = entry.move
     base = entry.decided or outcome.initial_result(MoveDecision(entry.guest, move.target, move.mode.value))
     if entry.stage != DONE:
         error = entry.error or TaskFailed(entry.row["msg"])
-        return GuestOutcome(base | {"changed": entry.started, "lost": []}, error, start)
+        return MigrationOutcome(base | {"changed": entry.started, "lost": []}, error, start)
     if entry.row["state"] == "gone":
-        return GuestOutcome(base, TaskFailed(f"{move.label} was deleted before it could migrate."), start)
+        return MigrationOutcome(base, TaskFailed(f"{move.label} was deleted before it could migrate."), start)
     moved, node = entry.row["state"] == "moved", entry.row["target"]
     # The row has the mode of the plan, which only knew the lagging list of guests.
     facts = {key: value for key, value in entry.row.items() if key in base and key != "mode"}
     diff = {"before": {"node": move.source if moved else node}, "after": {"node": node}}
     result = base | facts | {"changed": moved, "moved": moved, "node": node, "diff": diff}
-    return GuestOutcome(result, start=replace(start, targets=targets))
+    return MigrationOutcome(result, start=replace(start, targets=targets))
 
 
 def _failure_fields(error: MobilityError) -> Result:

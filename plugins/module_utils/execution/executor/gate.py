@@ -24,7 +24,6 @@ from ..move.admission import (
     claim_of,
     wait_for_free_links,
     wait_for_partners,
-    wait_for_same_move,
     wait_if_space_is_unsure,
     waiting_if_others_block,
 )
@@ -34,6 +33,7 @@ from ..move.in_flight import InFlightReader
 from ..move.in_progress import shows_no_move
 from ..move.prepare import MoveContext, MoveDecision, decide_move
 from ..move.request import MoveRequest
+from ..move.same_move import SameMoves
 from .state import RunState
 from .view import ClusterView
 
@@ -70,12 +70,14 @@ class MoveGate:
     follows: bool = True
     claims: Claims = field(init=False)
     _reader: InFlightReader = field(init=False)
+    _same_moves: SameMoves = field(init=False)
     _last: MovesInFlight | None = None
     _obstacles: dict[int, MustWait] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
         self.claims = Claims(self.view.session.clock, (node.name for node in self.view.cached_state().nodes))
         self._reader = InFlightReader(self.view.session)
+        self._same_moves = SameMoves(self.view.session)
 
     def admit(
         self, guest: Guest, targets: tuple[str, ...], going: Collection[MoveHandle], *, alone: bool = False
@@ -113,7 +115,7 @@ class MoveGate:
     ) -> MoveDecision:
         """Return the decision on a move that nothing is in the way of; see :meth:`admit`."""
         if self.exact and (self.follows or shows_no_move(guest)):
-            wait_for_same_move(guest, targets, self.claims.of_others())
+            self._same_moves.wait(guest, targets, self.claims.of_others())
         if guest.node not in targets:
             wait_for_partners(guest, self.view.policy.judge.placement, others)
             if self.exact and self.view.policy.max_down and shows_no_move(guest):
@@ -123,6 +125,8 @@ class MoveGate:
             self._require_budgets(guest, going, others)
         with waiting_if_others_block(others, targets):
             decision = self._decide(guest, targets, going, others)
+        if decision.start:
+            self._same_moves.require_untried(guest)
         wait_if_space_is_unsure(decision.findings, others, decision.target)
         if decision.start and self.follows and others.moves:
             needs_link = guest.vmid in self.read_apart and decision.cost.needs_link

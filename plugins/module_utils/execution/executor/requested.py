@@ -20,6 +20,7 @@ from ...api.errors import (
     Unsupported,
 )
 from ...api.session import RETRY_FOR_S, Session
+from ...api.task_list import HA_MOVE_REQUEST
 from ...common.codec import deserialize, serialize
 from ...common.ignoring import ignoring
 from ...common.quantity import format_duration
@@ -28,11 +29,10 @@ from ...model.moves.move import MoveFacts
 from ...model.replication.jobs import ReplicationJob
 from ...model.state import ClusterState
 from ...planning.placement.progress import SYNCING, WAITING, DrainMove
-from ...work.engine import WaitNotice
+from ...work.engine import OUTAGE, WaitNotice
 from ...work.record import Lease
 from ...work.report import Row
 from ..guest.paused import note_running_guests
-from ..locate import is_node_offline
 from ..move import outcome, sync
 from ..move.follow import MoveFollower
 from ..move.handle import MoveHandle
@@ -77,19 +77,23 @@ class _Admitted:
 class RequestedMoves(StepMoves):
     """The moves of one call of ``migrate``. No plan has judged them, so nothing is written before a move is admitted.
 
-    :ivar is_single: whether the call has one guest. Its first failure is then the answer, and no other target is tried.
+    :ivar fails_at_once: whether the call names one guest. Its first failure is then the answer.
+    :ivar ran: the guests that ran before their move, at first by the list of guests.
     :ivar read_apart: see :class:`MoveGate`.
     :ivar follows: whether the moves are followed to their end.
     :ivar note: the note of the guests that ran before the first move.
     :ivar judged_by: the snapshot by which the last move was admitted.
     """
 
-    is_single: bool = False
+    fails_at_once: bool = False
+    ran: set[int] = field(default_factory=set)
     read_apart: Collection[int] = ()
     follows: bool = True
     note: Lease | None = None
     judged_by: ClusterState = field(default_factory=ClusterState)
     _admitted: dict[int, _Admitted] = field(default_factory=dict)
+    _has_waited: bool = False
+    _silent_since: dict[int, float] = field(default_factory=dict)
     _refused_since: dict[int, float] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
@@ -97,7 +101,7 @@ class RequestedMoves(StepMoves):
         self.gate = MoveGate(
             self.state, self.view, self.request, exact=True, read_apart=self.read_apart, follows=self.follows
         )
-        self.queue.second_attempts.may_help = not self.is_single
+        self.queue.second_attempts.may_help = not self.fails_at_once
 
     @property
     def over(self) -> bool:
@@ -109,10 +113,11 @@ class RequestedMoves(StepMoves):
         self._poll_syncs()
         self._poll_partners()
         self._start_due_moves()
+        self._has_waited = True
 
     def rows(self) -> list[Row]:
         rows = super().rows()
-        if self.is_single:
+        if self.fails_at_once:
             # The result of the task says the rest.
             return [row for row in rows if row["state"] not in ("missed", "failed", "there")]
         return rows
@@ -168,6 +173,11 @@ class RequestedMoves(StepMoves):
         entry.decided = outcome.initial_result(decision)
         if moving is None:
             return self._found_elsewhere(entry, guest, {"state": "there", "node": guest.node, "target": guest.node})
+        if moving.ran:
+            self.ran.add(guest.vmid)
+        elif not self._has_waited:
+            # The list of guests lags. A guest that is off after a wait may have died in it.
+            self.ran.discard(guest.vmid)
         if facts is not None:
             self.judged_by = facts.state
             self._admitted[guest.vmid] = _Admitted(moving, decision.partners, is_replicated=bool(facts.replication))
@@ -190,7 +200,7 @@ class RequestedMoves(StepMoves):
         self.report.findings(entry.decided["findings"])
 
     def _make_follower(self, moving: MoveHandle) -> MoveFollower:
-        if self.is_single:
+        if self.fails_at_once:
             return make_follower(OwedStarts(self.view.records), moving, inside=self.request.proofs.inside)
         return super()._make_follower(moving)
 
@@ -235,8 +245,9 @@ class RequestedMoves(StepMoves):
                     del self._notices[entry.move.id]
                     continue
                 sync.require_target_online(self.session, job)
+                self._silent_since.pop(entry.move.id, None)
             except TransientError as error:
-                if is_node_offline(self.session, job.source):
+                if now - self._silent_since.setdefault(entry.move.id, now) > OUTAGE:
                     self._fail(entry, error)
             except MobilityError as error:
                 self._handle_failure(entry, error, (job.target,))
@@ -250,7 +261,10 @@ class RequestedMoves(StepMoves):
         node = self.view.seen().node(guest.node)
         is_offline = node is not None and node.status == "offline"
         may_pass = isinstance(error, TransientError) and not is_offline
-        if not self.is_single and (may_pass or isinstance(error, Blocked)):
+        if _is_asked_of_ha(error) and self._may_ask_again(entry):
+            # When HA has read that request, its migration is adopted.
+            self._postpone_without_limit(entry, error.message)
+        elif not self.fails_at_once and (may_pass or isinstance(error, Blocked)):
             super()._handle_refusal(entry, guest, targets, error)
         elif may_pass and guest.vmid in self._admitted and self._may_ask_again(entry):
             self._postpone_without_limit(entry, error.message)
@@ -258,7 +272,7 @@ class RequestedMoves(StepMoves):
             self._handle_failure(entry, error, targets)
 
     def _may_ask_again(self, entry: DrainMove) -> bool:
-        """Return whether a move that was admitted once is still tried after a refusal that may pass."""
+        """Return whether a move is still tried after a refusal that may pass."""
         now = self.session.clock.monotonic()
         return now - self._refused_since.setdefault(entry.move.id, now) <= RETRY_FOR_S
 
@@ -281,7 +295,7 @@ class RequestedMoves(StepMoves):
         return LOCK_IS_TAKEN in error.message and attempts < ATTEMPTS and not error.setback.left_off
 
     def _handle_failure(self, entry: DrainMove, error: MobilityError, targets: tuple[str, ...] = ()) -> None:
-        if self.is_single:
+        if self.fails_at_once:
             self._fail(entry, error)
         else:
             super()._handle_failure(entry, error, targets)
@@ -289,3 +303,8 @@ class RequestedMoves(StepMoves):
     def _fail(self, entry: DrainMove, error: MobilityError) -> None:
         entry.error = error
         self._give_up(entry, error.message)
+
+
+def _is_asked_of_ha(refusal: MobilityError) -> bool:
+    """Return whether somebody else is just asking HA to migrate the guest."""
+    return any(found.get("evidence", {}).get("type") == HA_MOVE_REQUEST for found in refusal.setback.findings)

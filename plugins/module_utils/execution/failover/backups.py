@@ -72,7 +72,7 @@ def _is_of_guest(reader: Reader, item: ListedBackup, config: GuestConfig, delete
     Whoever may list a backup may read them.
     """
     text = reader.get(BACKUP, f"/nodes/{item.node}/vzdump/extractconfig", {"volume": item.volid})
-    saved = parse_config_file(config.vmid, config.type, item.node, text or "").identity
+    saved = parse_config_file(config.vmid, config.type, item.node, text or "").after_restart.identity
     return (
         saved.has_marks
         and compare_identities(replace(saved, seen=item.time), config.identity, deleted_at) is Sameness.SAME

@@ -18,7 +18,7 @@ from ...checks.receivers import waiting_receivers
 from ...common.grouped import group_by_key
 from ...common.quantity import format_count, format_duration, format_short_list
 from ...model.cluster.resources import Resources
-from ...model.guests.guest_config import config_at_next_start
+from ...model.guests.guest_config import parse_guest_config, with_pending_section
 from ...model.moves.mapped_devices import wanted_device_counts
 from ...model.records.recovery import holding_recovery_node, recover_node_command
 from ...model.state import ClusterState
@@ -180,7 +180,8 @@ def _with_configs(state: ClusterState, node_facts: Mapping[str, Any]) -> Cluster
     for vmid, row in rows.items():
         guest = state.guest(vmid)
         if state.config(vmid) is None and guest is not None and guest.node == row["node"]:
-            found.append(config_at_next_start(vmid, row["type"], row["node"], row["config"], row.get("pending", {})))
+            config = parse_guest_config(vmid, row["type"], row["node"], row["config"])
+            found.append(with_pending_section(config, row["config"], row.get("pending", {})))
     return replace(state, guest_configs=(*state.guest_configs, *found))
 
 

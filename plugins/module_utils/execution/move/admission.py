@@ -141,14 +141,6 @@ def wait_for_partners(guest: Guest, placement: Placement, others: MovesInFlight)
         raise MustWait(partners, f"a placement rule keeps {guest.label} on the same node")
 
 
-def wait_for_same_move(guest: Guest, targets: Collection[str], claims: Iterable[Claim]) -> None:
-    """Raise :class:`MustWait` while another task of this controller migrates the guest to one of these targets."""
-    for claim in claims:
-        is_same_guest = claim.vmid == guest.vmid and claim.name == guest.name
-        if is_same_guest and claim.target in targets and claim.target != claim.source:
-            raise MustWait([MoveInFlight(guest, claim.source, claim.target)], "another task has asked for it first")
-
-
 def wait_for_free_links(guest: Guest, target: str, others: MovesInFlight) -> None:
     """Raise :class:`MustWait` while others move guests or disks on the nodes of a move."""
     if moves := others.concerning((guest.node, target)):

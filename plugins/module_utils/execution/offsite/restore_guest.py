@@ -99,7 +99,7 @@ class Target:
         """
         row = self.guests[vmid]
         path = config_path(row["node"], row["type"], vmid)
-        now = parse_config_file(vmid, row["type"], row["node"], self.host.text(path)).identity
+        now = parse_config_file(vmid, row["type"], row["node"], self.host.text(path)).after_restart.identity
         sameness = compare_identities(parse_marks(copy.marks, name=copy.name), now)
         if sameness is Sameness.ANOTHER:
             raise Conflict(f"Another guest, {now.name} on {row['node']}, has its ID. Give that one another ID.")

@@ -81,7 +81,7 @@ def _identify_backup(run: Recovery, item: Casualty, node: str, volid: str) -> Sa
     text = run.shell.config_in_backup(node, volid)
     if not text:
         return None
-    saved = parse_config_file(item.guest.vmid, item.guest.type, node, text)
+    saved = parse_config_file(item.guest.vmid, item.guest.type, node, text).after_restart
     return compare_identities(saved.identity, item.config.identity)
 
 

@@ -10,7 +10,7 @@ from functools import partial
 
 from ...api.errors import Blocked
 from ...model.guests.guest_config import config_path
-from ...planning.recovery.plan import Rescue
+from ...planning.recovery.plan import PENDING, Rescue
 from ...planning.recovery.rollback import rollback_commands
 from ...work.record import Lease
 from ..volume_gate import require_replica_unused
@@ -63,15 +63,22 @@ def takeover_command(rescue: Rescue, now: int) -> str:
     lines += [shlex.join(["zfs", "create", "-V", "4M", name]) for name in rescue.create]
     lines.append(shlex.join(["mv", old, new]))
     scripts = []
-    if rescue.missing:
+    current = [key for key in rescue.missing if not key.startswith(PENDING)]
+    if current:
         # A line that becomes a comment shows in the notes of the guest. Snapshots follow the first bracket.
-        keys = "|".join(rescue.missing)
-        scripts.append(f"1,/^\\[/s/^({keys}):/#recover_node removed \\1:/")
-        if set(rescue.missing) & set(rescue.item.config.pending_keys):
-            # The start would add them again.
-            scripts.append(f"/^\\[(PENDING|pve:pending)\\]/,/^\\[/s/^({keys}):.*//")
+        scripts.append(f"1,/^\\[/s/^({'|'.join(current)}):/#recover_node removed \\1:/")
+    if pending := _lost_pending_keys(rescue):
+        scripts.append(f"/^\\[(PENDING|pve:pending)\\]/,/^\\[/s/^({'|'.join(pending)}):.*//")
     if rescue.stale_lock:
         scripts.append("/^lock:/d")
     if scripts:
         lines.append(shlex.join(["sed", "-i", "-E", *(word for script in scripts for word in ("-e", script)), new]))
     return " && ".join(lines)
+
+
+def _lost_pending_keys(rescue: Rescue) -> list[str]:
+    """Return the keys of the pending changes with which the start would add what the target lacks."""
+    config = rescue.item.config
+    names = {key: key for key in config.pending_keys}
+    names |= {disk.key: f"{PENDING}{disk.key}" for disk in config.pending_disks}
+    return [key for key, name in names.items() if name in rescue.missing]

@@ -205,7 +205,7 @@ def _with_consent_elsewhere(found: Finding) -> Finding:
     if found.id != HEADROOM.id:
         return found
     consent = f"To take the risk, create the job with replication_job and accept={HEADROOM.id}"
-    return replace(found, remedy=f"{HEADROOM.remedy}. {consent}")
+    return found.with_other_remedy(f"{HEADROOM.remedy}. {consent}")
 
 
 def _with_known_copies(plan: GuestPlan, copies: Mapping[tuple[int, str], Replica]) -> GuestPlan:

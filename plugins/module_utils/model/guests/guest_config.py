@@ -152,32 +152,30 @@ def with_pending_changes(
     """
     changed = {row["key"]: row["pending"] for row in rows if "pending" in row}
     deleted = [row["key"] for row in rows if row.get("delete")]
+    return with_pending_section(config, current, changed | {"delete": ",".join(deleted)})
+
+
+def with_pending_section(config: GuestConfig, current: Mapping[str, Any], pending: Mapping[str, Any]) -> GuestConfig:
+    """Return the configuration with pending changes as its file has them; see :func:`with_pending_settings`."""
+    changed = {key: value for key, value in pending.items() if key != "delete"}
+    deleted = _deleted_keys(pending)
     if not changed and not deleted:
         return config
-    values = with_pending_settings(current, changed | {"delete": ",".join(deleted)})
     drives = parse_guest_config(config.vmid, config.type, config.node, changed).disks
     removed = {*deleted, *(disk.key for disk in drives if disk.empty)}
     return replace(
         config,
-        next_start=parse_guest_config(config.vmid, config.type, config.node, values),
+        next_start=parse_guest_config(config.vmid, config.type, config.node, with_pending_settings(current, pending)),
         pending_disks=pending_disks(config, changed),
         pending_keys=tuple(sorted({*changed, *deleted}, key=natural_sort_key)),
         pending_removals=tuple(sorted(removed, key=natural_sort_key)),
     )
 
 
-def config_at_next_start(
-    vmid: int, kind: str, node: str, current: Mapping[str, Any], pending: Mapping[str, Any]
-) -> GuestConfig:
-    """Return :attr:`GuestConfig.after_restart` for the sections of a configuration file."""
-    rows: list[dict[str, Any]] = [{"key": key, "pending": value} for key, value in pending.items() if key != "delete"]
-    rows += [{"key": key, "delete": 1} for key in _deleted_keys(pending)]
-    return with_pending_changes(parse_guest_config(vmid, kind, node, current), current, rows).after_restart
-
-
 def parse_config_file(vmid: int, kind: str, node: str, text: str) -> GuestConfig:
-    """Return the configuration with which a guest starts from this file."""
-    return config_at_next_start(vmid, kind, node, *current_and_pending(text))
+    """Read a guest's configuration file, with its pending changes and without its snapshots."""
+    current, pending = current_and_pending(text)
+    return with_pending_section(parse_guest_config(vmid, kind, node, current), current, pending)
 
 
 def current_and_pending(text: str) -> tuple[dict[str, str], dict[str, str]]:
@@ -352,7 +350,7 @@ class GuestConfig:
             if disk.key not in leaving or disk.kind is DiskKind.BIND:
                 found.append(disk)
             elif disk.storage is not None and disk.attached and disk.kind is not DiskKind.CLOUDINIT:
-                found.append(replace(disk, kind=DiskKind.UNUSED))
+                found.append(replace(disk, kind=DiskKind.UNUSED, replicate=True))
         return (*self.pending_disks, *found)
 
     @property

@@ -34,6 +34,8 @@ RISKS = ("missing-disk", "missing-device", "mixed-times", "no-room", "may-not-st
 """What keeps a guest from being recovered until the user accepts it."""
 CLOUDINIT_BYTES = 6 * 2**20
 """The reservation of a volume of 4 MiB."""
+PENDING = "pending "
+"""Begins the key of a disk that a pending change adds."""
 _NO_DATA = (DiskKind.CDROM, DiskKind.CLOUDINIT, DiskKind.UNUSED)
 _UNFINISHED = {"create": "created", "destroyed": "destroyed"}
 
@@ -65,7 +67,10 @@ def parse_casualty(guest: Guest, text: str, boot_order: Sequence[str] = ()) -> C
 
     :param boot_order: tags whose guests start first.
     """
-    config = parse_config_file(guest.vmid, guest.type, guest.node, text)
+    saved = parse_config_file(guest.vmid, guest.type, guest.node, text)
+    # The start needs each disk that it attaches or detaches, and either of two with one key can be lost.
+    pending = (replace(disk, key=f"{PENDING}{disk.key}") for disk in saved.pending_disks)
+    config = replace(saved.after_restart, disks=(*saved.disks, *pending))
     startup = parse_properties(config.startup or "", "order")
     rank = next((number for number, tag in enumerate(boot_order) if tag in guest.tags), len(boot_order))
     return Casualty(

@@ -262,8 +262,8 @@ class GuestPlan:
         return next((name for name in needed if not self.online(name)), None)
 
     def cleanup(self, job: ReplicationJob, wanted: str = "full") -> str:
-        """Return how a job can be removed: ``force`` without its guest, ``keep`` if its target left the cluster."""
-        if not self.guest.node:
+        """Return how a job can be removed: ``force`` without its guest's node, ``keep`` without its target."""
+        if self.guest.node not in self.nodes:
             return "force"
         return "keep" if wanted == "full" and job.target not in self.nodes else wanted
 
