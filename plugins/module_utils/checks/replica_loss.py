@@ -19,23 +19,28 @@ class ReplicaLoss:
     :ivar lost: the nodes whose replicas go.
     :ivar home_online: whether the guest's own node is online.
     :ivar staying: nodes in reach whose replicas the user has chosen to rely on.
+    :ivar home_gone: whether the guest's own node has left the cluster.
     """
 
     guest: Guest
     lost: Sequence[str]
     home_online: bool
     staying: Collection[str] = ()
+    home_gone: bool = False
 
 
 def check_last_copy(loss: ReplicaLoss) -> Iterator[Finding]:
     """Report the removal of what may be a guest's last reachable copy while its node is offline."""
     guest = loss.guest
     if loss.lost and not loss.home_online and not loss.staying:
+        state, remedy = "is offline", "bring the node back, or run pve.mobility.recover_node first"
+        if loss.home_gone:
+            state, remedy = "has left the cluster", "start the guest from that replica first"
         yield block(
             "replica-last-copy",
-            f"{guest.node} is offline, so the replica of {guest.label} on {join_with_and(loss.lost)} may be its last"
+            f"{guest.node} {state}, so the replica of {guest.label} on {join_with_and(loss.lost)} may be its last"
             " copy in reach",
-            "bring the node back, or run pve.mobility.recover_node first",
+            remedy,
             guest=guest.vmid,
             node=guest.node,
         )

@@ -251,3 +251,15 @@ def test_a_vm_is_not_shut_down_if_that_detaches_a_disk_which_its_job_cannot_copy
     disks = {"scsi0": "tank:4G", "sata1": "thin:4G,replicate=0"}
     lab = start({"disks": disks, "replicate": ["pve2"], "pending": {"delete": "sata1"}})
     assert blocking(task(lab, "migrate", guest="100", target="pve2", mode="restart")) == {"replica-impossible"}
+
+
+def test_the_job_of_a_guest_whose_node_is_gone_can_be_removed():
+    lab = start({"node": "pve3", "disk": "tank:4G", "replicate": ["pve2"]})
+    lab.cluster.power_off(lab.cluster.nodes["pve3"])
+    lab.advance(600)
+    paste(lab, "pve1", "pvecm delnode pve3")
+    lab.advance(120)
+    assert "pve3 has left the cluster" in fails(lab, "replication_job", guest="100", state="absent")
+    succeeds(lab, "replication_job", guest="100", state="absent", cleanup="keep")
+    assert not lab.get("/cluster/replication")
+    assert recovery_case.datasets(lab, "pve2")

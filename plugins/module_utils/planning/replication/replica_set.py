@@ -253,7 +253,13 @@ class GuestPlan:
         home = self.guest.node
         lost = [job.target for job in self.removed if self.online(job.target)]
         staying = [job.target for id, job in self.before.items() if id in self.after and self.online(job.target)]
-        loss = ReplicaLoss(guest=self.guest, lost=lost, home_online=not home or self.online(home), staying=staying)
+        loss = ReplicaLoss(
+            guest=self.guest,
+            lost=lost,
+            home_online=not home or self.online(home),
+            staying=staying,
+            home_gone=home not in self.nodes,
+        )
         return REPLICA_GOES.judge(loss)
 
     def missing_for_removal(self, job: ReplicationJob, cleanup: str) -> str | None:
