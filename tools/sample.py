@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import hashlib
 import os
-import subprocess
 from collections.abc import Callable, Collection, Iterable
 from typing import TypeVar
 
@@ -45,13 +44,7 @@ def _lot(name: str) -> bytes:
 
 
 def seed_of_checkout() -> str:
-    """Return the commit, or a checksum of the plugins if the checkout has no git."""
-    if (CHECKOUT / ".git").exists():
-        try:
-            command = ["git", "-C", str(CHECKOUT), "rev-parse", "HEAD"]
-            return subprocess.run(command, capture_output=True, check=True, text=True).stdout[:12]
-        except (OSError, subprocess.CalledProcessError):
-            pass
+    """Return a checksum of the plugins. A commit that leaves them alone gets the same sample, so no failure is lost."""
     checksum = hashlib.sha256()
     for file in sorted((CHECKOUT / "plugins").rglob("*.py")):
         checksum.update(file.read_bytes())
