@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The table has no wrong row. CI plays the undisturbed runs, and each row that has ever found a fault."""
+"""The table has no wrong row. CI plays a sample, the undisturbed runs, and each row that has ever found a fault."""
 
 import subprocess
 import sys
@@ -27,7 +27,7 @@ def test_no_row_is_wrong(scene):
     found = {pattern: [name for name in names if fnmatchcase(name, pattern)] for pattern in patterns}
     assert [pattern for pattern in patterns if not found[pattern]] == [], "name the moment that has replaced these"
     always = {f"{scene.name}/undisturbed/none/nobody", *(name for rows in found.values() for name in rows)}
-    chosen = set(sample(names, 0, always=always))
+    chosen = set(sample(names, 3, always=always))
     results = Trial(scene, chosen.__contains__).play()
     assert results.keys() == chosen
     assert {name: reasons for name, reasons in results.items() if reasons} == {}

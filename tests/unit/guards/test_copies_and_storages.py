@@ -45,6 +45,7 @@ OURS = "rep_offsite_2026-01-01_02:00:00"
 def test_the_last_copy_in_reach_stays(online, cleanup, after, refused):
     todo = SimpleNamespace(guest=Guest(100, "qemu", "pve1"), online=online.split().__contains__, removed=[TO_2])
     todo.before, todo.after = {"100-0": TO_2, "100-1": TO_3}, after
+    todo.nodes = ["pve1", "pve2", "pve3"]
     todo.objections_to_removal = lambda: GuestPlan.objections_to_removal(todo)
     if refused:
         with pytest.raises(NodeUnreachable, match="last copy in reach"):

@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from typing import Any
 
 from ...api.errors import ApiError, Blocked, Invalid, MobilityError, TaskFailed, TimedOut
@@ -19,6 +20,7 @@ from ...work.record import Lease
 from ..guest.changes import describe_changes, read_isos, undo_changes
 from ..loans.give_back import still_owed
 from ..loans.note import hand_over
+from ..locate import read_resources
 from ..power.recorded import hand_over_starts, start_left_off
 from . import batches, canary, drain_hooks, guests, homes, loans, lock_pool, moves, service, staying, versions
 from .baseline import require_healthy_as_before
@@ -164,6 +166,8 @@ def close(task: UpgradeTask, began: int) -> dict[str, Any]:
     journal["canary"] = canary.suggest_test_moves(run) if journal["paused"] else []
     journal["owed"] = drain_hooks.describe_pending_hooks(task, progress)
     made = [move for row in journal["nodes"].values() for move in (*row.get("moves", ()), *row.get("home", ()))]
+    with ignoring(ApiError):
+        _correct_stayers(run, moved={move["vmid"] for move in made})
     journal["isos"] = read_isos(run.session, run.lease.record.changes, made)
     journal["differences"] = versions.describe_version_differences(progress)
     write_journal(run.task.journal_path, journal)
@@ -180,6 +184,25 @@ def close(task: UpgradeTask, began: int) -> dict[str, Any]:
         text = f"The upgrade has failed {journal['failed']}." if has_failed_before else journal["stopped"]
         result |= {"failed": True, "msg": text, "failure": TaskFailed(text).failure()}
     return result
+
+
+def _correct_stayers(run: UpgradeRun, moved: Collection[int]) -> None:
+    """Let the report name the guests that were to stay, and that HA or a person has taken to another node.
+
+    :param moved: the guests that the upgrade has migrated itself.
+    """
+    rows = {name: row for name, row in run.journal["nodes"].items() if name in run.progress.nodes and row.get("left")}
+    if not rows:
+        return
+    guests = {guest.vmid: guest for guest in read_resources(run.session).guests}
+    for name, row in rows.items():
+        for stay in list(row["left"]):
+            guest = guests.get(stay["vmid"])
+            if guest is None or guest.node == name or guest.vmid in moved:
+                continue
+            row["left"].remove(stay)
+            note = f"{guest.label} was to stay, but is on {guest.node} now."
+            run.note(name, notes=[f"{note} If it was recovered from a replica, it lacks its last writes."])
 
 
 def abandon(task: UpgradeTask) -> dict[str, Any]:

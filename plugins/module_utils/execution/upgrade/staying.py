@@ -22,6 +22,7 @@ from ..drain.stop import Shutdowns
 from ..executor.journal import UnsavedJournal
 from ..executor.state import RunState
 from ..executor.view import ClusterView
+from ..locate import is_node_offline
 from ..power import reboot
 from ..power.noted import find_left_off, record_left_off, start_noted
 from ..power.reading import POLL, failure_of_task, read_power
@@ -76,7 +77,7 @@ def reboot_with_guests(run: UpgradeRun, name: str) -> bool:
 
     Return False if no guest has to be shut down.
 
-    :raises TaskFailed: a guest has not shut down, so the node has started the others again.
+    :raises TaskFailed: the node is offline, or a guest has not shut down, so the node has started the others again.
     """
     shutdowns = _shutdowns(run, name)
     groups: list[list[Shutdown]] = shutdowns.cluster.run(
@@ -85,6 +86,9 @@ def reboot_with_guests(run: UpgradeRun, name: str) -> bool:
     _require_none_failed(shutdowns.state)
     if not groups:
         return False
+    if is_node_offline(run.session, name):
+        # Without quorum, it can neither ask HA for a shutdown nor start a guest again.
+        raise TaskFailed(f"{name} has lost the cluster, so its guests were not shut down. Check corosync there.")
     everyone = [item for group in groups for item in group]
     run.session.retry(lambda: record_starts(run.session, run.lease, everyone))
     _announce(run, name, [item.guest for item in everyone])
@@ -218,8 +222,9 @@ def _finish_step_of_lost_node(run: UpgradeRun, name: str) -> None:
     with ignoring(ApiError):
         seen = run.task.resources()
         owed = {debt.vmid for debt in run.lease.record.stopped} & run.progress.nodes[name].staying
-        is_lost = all(node.name != name or not node.online for node in seen.nodes)
-        for guest in seen.guests if is_lost else ():
+        if any(node.name == name and node.online for node in seen.nodes):
+            return
+        for guest in seen.guests:
             if guest.vmid in owed and guest.managed and guest.hastate != "error":
                 run.require_lease()
                 request_start(run.session, guest)
