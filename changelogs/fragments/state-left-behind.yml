@@ -15,6 +15,7 @@ bugfixes:
   - >-
     migrate - admits a guest in the same way whether it is named, selected or one of several. With a selector, it did not wait for
     the memory of a VM that was leaving the target, and ran replication before its checks.
+  - migrate, drain - refuse a ``target_storage`` after which each replication run would fail.
   - migrate - forks that ask for the same migration all succeed.
   - migrate, drain, rolling_upgrade - a VM with ``hugepages`` counts with all its memory.
   - failover_check, recover_node - count the disks that pending changes add or remove.

@@ -26,6 +26,7 @@ bugfixes:
   - >-
     rolling_upgrade, drain - a guest stayed off if its node's shutdown had stopped it, or if HA had taken it to another node
     after the run had shut it down.
+  - rolling_upgrade - the report names a guest that was to stay, and that HA has recovered to another node.
   - rolling_upgrade - a run whose report says that it has failed no longer exits with 0.
   - >-
     rolling_upgrade - a resumed run keeps the guests on their node that the first plan kept, and no longer says of guests that

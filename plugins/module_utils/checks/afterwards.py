@@ -7,8 +7,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
+from ..model.guests.guest_config import GuestConfig
 from ..model.moves.disk_move import DiskMove
-from ..model.moves.state_after import state_after, state_before
+from ..model.moves.move import MoveFacts
+from ..model.moves.state_after import state_after_disk_moves, state_after_migration, state_of_guest
 from ..model.replication.jobs import ReplicationJob
 from ..model.state import ClusterState
 from ..model.verdicts.replica import replicated_disks
@@ -33,15 +35,32 @@ def _subject(found: Finding) -> tuple[str, str | None, str | None]:
     return found.id, found.node, part
 
 
+def check_state_after_migration(move: MoveFacts) -> Iterator[Finding]:
+    """Report the replication jobs that would fail because the migration puts disks on other storages."""
+    if move.storage_map and move.replication and move.config is not None and move.changed_storages:
+        before = state_of_guest(move.state, move.guest, move.config, move.replication)
+        yield from _check_jobs(before, state_after_migration(move, move.config))
+
+
 def check_state_after_disk_moves(moves: Sequence[DiskMove]) -> Iterator[Finding]:
     """Report the replication jobs that would fail afterwards, and what HA could no longer recover."""
     jobs = [job for job in moves[0].jobs if job.removing is None]
     if not jobs and not moves[0].guest.managed:
         return
-    before = state_before(moves)
-    after = state_after(before, moves)
-    broken = [found for job in jobs for found in _check_job(moves, job, before, after)]
-    yield from broken
+    guest, state = moves[0].guest, moves[0].state
+    config = state.config(guest.vmid)
+    if config is None:
+        config = GuestConfig(guest.vmid, guest.type, guest.node, disks=tuple(move.disk for move in moves))
+    before = state_of_guest(state, guest, config, moves[0].jobs)
+    after = state_after_disk_moves(before, moves)
+    broken = list(_check_jobs(before, after))
+    for found in broken:
+        if found.storage == moves[0].target.id:
+            yield found
+        else:
+            yield found.with_other_remedy(
+                "set delete: true, because the source stays as an unused disk, without replicate=0"
+            )
     if jobs and not broken:
         for move in moves:
             yield from check_replica_lost(move, jobs)
@@ -52,24 +71,21 @@ def check_state_after_disk_moves(moves: Sequence[DiskMove]) -> Iterator[Finding]
         yield replace(found, message=f"after the move, {found.message}")
 
 
-def _check_job(
-    moves: Sequence[DiskMove], job: ReplicationJob, before: ClusterState, after: ClusterState
-) -> Iterator[Finding]:
-    """Report what would keep a job from running, and does not yet."""
-    guest, target = moves[0].guest, moves[0].target
-    for found in new_findings(job_obstacles(before, guest, job.target), job_obstacles(after, guest, job.target)):
-        remedy = None
-        if found.storage != target.id:
-            remedy = "set delete: true, because the source stays as an unused disk, without replicate=0"
-        storage = after.storage(found.storage or "")
-        yield REPLICATION.found(
-            f"each run of replication job {job.id} would fail, because afterwards {found.message}",
-            remedy,
-            storage=found.storage,
-            jobs=[job.id],
-            type=storage.type if storage is not None else target.type,
-            cause=found.id,
-        )
+def _check_jobs(before: ClusterState, after: ClusterState) -> Iterator[Finding]:
+    """Report what would keep a job of the one guest in these states from running, and does not yet."""
+    for old_job, job in zip(before.replication_jobs, after.replication_jobs, strict=True):
+        if job.removing is not None:
+            continue
+        known = job_obstacles(before, before.guests[0], old_job.target)
+        for found in new_findings(known, job_obstacles(after, after.guests[0], job.target)):
+            storage = after.storage(found.storage or "")
+            yield REPLICATION.found(
+                f"each run of replication job {job.id} would fail, because afterwards {found.message}",
+                storage=found.storage,
+                jobs=[job.id],
+                type=storage.type if storage is not None else None,
+                cause=found.id,
+            )
 
 
 def _check_new_replicas(

@@ -121,6 +121,7 @@ GUEST_CHANGES_NODE: Effect[MoveFacts] = Effect(
         blocking.check_local_snapshots,
         blocking.check_linked_clones,
         replication.check_target_replica,
+        afterwards.check_state_after_migration,
         encryption.check_move_encrypted_send,
         failed_moves.check_recent_failures,
         failed_moves.check_ssh_before_shutdown,

@@ -263,3 +263,13 @@ def test_the_job_of_a_guest_whose_node_is_gone_can_be_removed():
     succeeds(lab, "replication_job", guest="100", state="absent", cleanup="keep")
     assert not lab.get("/cluster/replication")
     assert recovery_case.datasets(lab, "pve2")
+
+
+def test_a_migration_does_not_put_a_disk_where_its_job_cannot_copy_it():
+    fast = {"type": "zfspool", "pool": "fast", "nodes": ["pve3"]}
+    lab = start({"running": False, "disk": "tank:1G", "replicate": ["pve2"]}, storages=STORAGES | {"fast": fast})
+    move = {"guest": "100", "target": "pve3", "target_storage": "fast"}
+    assert blocking(task(lab, "migrate", **move)) == {"disk-leaves-replication"}
+    succeeds(lab, "migrate", accept=["disk-leaves-replication"], **move)
+    lab.advance(3600)
+    assert lab.get("/nodes/pve3/replication")[0]["fail_count"]
