@@ -57,10 +57,11 @@ def check_target_node(move: MoveFacts) -> Iterator[Finding]:
     elif node.maintenance:
         # The mode only binds the HA manager.
         anyway = "" if move.managed else f" set accept={MAINTENANCE.id},"
+        end = f"end the maintenance: ha-manager crm-command node-maintenance disable {node.name}"
         yield MAINTENANCE.found(
             f"{node.name} is in HA maintenance mode",
-            f"choose another target,{anyway} or end the maintenance: ha-manager crm-command node-maintenance disable"
-            f" {node.name}",
+            f"choose another target,{anyway} or {end}",
+            plan_remedy=end,
             node=node.name,
         )
     elif node.cordon:
