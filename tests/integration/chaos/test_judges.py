@@ -44,7 +44,7 @@ def own_folder() -> Iterator[None]:
 @pytest.fixture
 def crashing(monkeypatch: pytest.MonkeyPatch) -> Lab:
     """Return a lab on which ``migrate`` has an internal error."""
-    monkeypatch.setattr(migrate, "migrate", Mock(side_effect=KeyError("planted")))
+    monkeypatch.setattr(migrate, "migrate_one", Mock(side_effect=KeyError("planted")))
     return Lab.from_dict(cluster())
 
 
@@ -124,6 +124,6 @@ def test_an_error_of_a_template_is_no_answer_to_a_bad_variable(printed, is_wrong
 
 
 def test_a_migration_that_is_only_claimed_is_found(monkeypatch):
-    monkeypatch.setattr(truth, "run", Mock(return_value={"moved": True}))
+    monkeypatch.setattr(truth, "migrate_one", Mock(return_value={"moved": True}))
     with running_lab(cluster(), 50.0) as lab:
         assert truth.move(lab, 110)[1] == {"claimed": True, "true": False, "why": ""}

@@ -285,4 +285,4 @@ def test_the_cause_of_a_refusal_is_printed_once(journal):
     output = " ".join([*lines, error.value.message])
     assert [output.count(cause) for cause in ("uses passthrough", "max_down allows")] == [1, 1]
     drain(lab, journal(), report=terminal, pinned="stop", check=True)
-    assert [line.split()[0] for line in lines if "shutdown: " in line] == ["120", "121"]
+    assert [line.split()[0] for line in lines if "  shutdown" in line] == ["120", "121"]
