@@ -137,7 +137,7 @@ class Replicator:
             doing = f"waiting for the copy on {', '.join(targets)} (runs start at full minutes, one after the other)"
         else:
             nodes = ", ".join(job.target for job in self.going.values())
-            doing = f"removing the copy on {nodes}"
+            doing = f"removing the replication to {nodes}"
         return [row | {"doing": doing}]
 
     def timeout_error(self) -> TimedOut:
