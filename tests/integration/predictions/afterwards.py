@@ -69,8 +69,9 @@ def judge(call):
         result = task(lab, call.module, **call.options)
         if result.get("failed"):
             return "refused", set()
-        said = {item["id"] for item in result.get("findings", ()) if item["severity"] != "info"} - HARMLESS
-        if said and said - {item.id for item in audit(start(call))}:
+        findings = [item for item in result.get("findings", ()) if item["severity"] != "info"]
+        said = {(item["id"], item.get("guest")) for item in findings if item["id"] not in HARMLESS}
+        if said and said - {(item.id, item.guest) for item in audit(start(call))}:
             return "warned", set()
         if result.get("warnings") and call.module == "replication_job":
             return "warned", set()
