@@ -44,6 +44,7 @@ def as_reason(guest: Guest, message: str) -> str:
         # A bare number could also be a size.
         return message
     label = rf"\b{re.escape(guest.label)}(?![\w-]|\.\w)"
+    message = re.sub(rf"^{label} on {re.escape(guest.node)} ", "it ", message)
     message = re.sub(rf" of {label}", "", message)
     return re.sub(rf"(?:(?:the )?(?:guest|template|controller) )?{label}", "it", message)
 

@@ -162,7 +162,7 @@ def test_a_vm_that_is_only_called_running_is_named_before_anything_is_touched(tm
     hung = {"node": "pve1", "name": "ha-app", "disk": "shared:8G", "ha": True, "running": {"qmpstatus": "inmigrate"}}
     with running_lab({**CLUSTER, "guests": {130: hung}}, speed=60.0) as lab:
         outcome = upgrade(lab, tmp_path, pinned="fail")
-        assert outcome.code != 0 and "130 ha-app on pve1 is down" in outcome, outcome.text
+        assert outcome.code != 0 and "130 ha-app cannot leave pve1: it is down" in outcome, outcome.text
         assert "qm start 130" in outcome, outcome.text
         assert not lab.writes(), "nothing was changed"
 
