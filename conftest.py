@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import gc
 import os
 import sys
 from functools import cache
@@ -19,6 +20,8 @@ from tools.area import CHECKOUT, COLLECTIONS, QUICK
 from tools.sample import seed
 from tools.tree import sync
 
+# Collected tests and parsed source live until the end, and Python would search them for cycles again and again.
+gc.set_threshold(50_000)
 sync()
 sys.path.insert(0, str(COLLECTIONS))
 os.environ["ANSIBLE_COLLECTIONS_PATH"] = str(COLLECTIONS)

@@ -34,7 +34,8 @@ SIGNS = {
 """By the word that the table uses. In Python, they are looked for in what :func:`_texts` returns."""
 
 
-def steps(root: Path) -> set[str]:
+@cache
+def steps(root: Path) -> frozenset[str]:
     """Return ``FILE:FUNCTION SIGN`` for each find in Python, and ``FILE SIGN`` in YAML."""
     found = set()
     for file in sorted(root.glob("plugins/**/*.py")):
@@ -46,7 +47,7 @@ def steps(root: Path) -> set[str]:
             words = re.sub(r"[\[\],]+ ?", " ", line.partition("#")[0])
             command = re.sub(r"^.*(command|shell|cmd|argv): +", "", words)
             found |= {f"{file.relative_to(root).as_posix()} {sign}" for sign in _signs(command)}
-    return found
+    return frozenset(found)
 
 
 def texts_of(source: str) -> Iterator[str]:

@@ -7,6 +7,7 @@ from __future__ import annotations
 import ast
 import re
 from collections.abc import Iterator
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -27,6 +28,7 @@ LEANING = re.compile(r"^\W*(Its|Their|The same|Likewise)\b|\b(keys|options|value
 UNIT = re.compile(r"seconds?|Unix time|KiB/s|MB/s|MiB|per cent|minutes", re.IGNORECASE)
 
 
+@cache
 def documented(module: Path) -> dict[str, Any]:
     """DOCUMENTATION and RETURN of a module file."""
     texts = {

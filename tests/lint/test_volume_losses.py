@@ -36,6 +36,13 @@ def reachable_files(file):
     return files
 
 
+@cache
+def called_by(place):
+    file, name = place.split(":")
+    used = {getattr(node, "id", "") or getattr(node, "attr", "") for node in ast.walk(functions(file)[name])}
+    return [f"{other}:{name}" for other in reachable_files(file) for name in used & functions(other).keys()]
+
+
 def asks_for_verdict(gate):
     """Whether a function leads to a verdict, by the names that it uses."""
     seen, todo = set(), [gate]
@@ -43,9 +50,7 @@ def asks_for_verdict(gate):
         place = todo.pop()
         if place not in seen:
             seen.add(place)
-            file, name = place.split(":")
-            used = {getattr(node, "id", "") or getattr(node, "attr", "") for node in ast.walk(functions(file)[name])}
-            todo += [f"{other}:{name}" for other in reachable_files(file) for name in used & functions(other).keys()]
+            todo += called_by(place)
     return bool(seen & VERDICTS)
 
 

@@ -48,7 +48,7 @@ NONSENSE: list[dict[str, Any]] = [
 ]
 
 
-@pytest.mark.main_path
+@pytest.mark.always
 def test_an_upgrade_is_planned(tmp_path: Path) -> None:
     with running_lab(CLUSTER) as lab:
         outcome = play(

@@ -45,6 +45,7 @@ CONTENT = {
     ("reader", "content"),
     [(reader, name) for reader in READERS for name in CONTENT if reader == "cluster" or "aliases" not in name],
 )
+@pytest.mark.many_cases
 def test_a_file_beyond_a_limit_is_refused(tmp_path, reader, content):
     path = tmp_path / "input"
     with path.open("w") as file:
@@ -70,6 +71,7 @@ CLUSTER_FILES = {
 
 
 @pytest.mark.parametrize("name", CLUSTER_FILES)
+@pytest.mark.many_cases
 def test_a_cluster_file_is_measured_before_it_is_loaded(tmp_path, name):
     content, limit = CLUSTER_FILES[name]
     (tmp_path / "cluster.yml").write_text(content())

@@ -41,6 +41,7 @@ TABLES = {
 
 
 @pytest.mark.parametrize("name", TABLES)
+@pytest.mark.many_cases
 def test_limits(name, tmp_path):
     content, answer = TABLES[name]
     (tmp_path / "table").write_bytes(content())

@@ -346,6 +346,7 @@ def test_addresses_share_a_prefix_afterwards_as_before(one: Any, other: Any, len
 
 
 @given(st.lists(st.from_regex(r"[a-z][a-z0-9-]{0,8}[a-z0-9]", fullmatch=True), min_size=1, max_size=6, unique=True))
+@pytest.mark.many_cases
 def test_different_nodes_stay_different(names: list[str]) -> None:
     hidden = anonymize(ClusterState(nodes=tuple(Node(name) for name in names)))
     assert len({node.name for node in hidden.nodes}) == len(names)

@@ -4,11 +4,14 @@
 
 from __future__ import annotations
 
+import pytest
+
 from .exact import gap
 
 INSTANCES = range(12)
 
 
+@pytest.mark.many_cases
 def test_plans_are_close_to_the_optimum() -> None:
     gaps = [found for seed in INSTANCES if (found := gap(seed)) is not None]
     assert len(gaps) >= len(INSTANCES) * 2 // 3, "most instances have a way"

@@ -58,6 +58,7 @@ def test_a_guest_is_never_recognised_by_its_number(lab):
 
 @pytest.mark.parametrize("delete", [False, True])
 @pytest.mark.parametrize("expired", ["source", "target", "source target"])
+@pytest.mark.many_cases
 def test_a_second_run_changes_nothing_after_the_task_logs_have_expired(lab, expired, delete):
     options = {"target_vmid": "100:1100", "delete": delete}
     lab.migrate(guests="web,db", **options)
@@ -244,6 +245,7 @@ def test_abandoning_restores_what_was_detached(lab):
 
 
 @pytest.mark.parametrize("writes", range(1, 30))
+@pytest.mark.many_cases
 def test_a_run_that_is_killed_after_any_write_is_finished_by_the_next(lab, writes):
     def step():
         if len(lab.writes) >= writes:
@@ -283,6 +285,7 @@ def test_genuine_logs_are_understood(name, switched, snapshot, cause):
     assert cause is None or attempt.cause.startswith(cause)
 
 
+@pytest.mark.many_cases
 def test_thirty_guests_take_at_most_65_requests_each():
     assert requests_per_guest(30) <= 65
 

@@ -208,6 +208,7 @@ def test_the_features_of_api_access_are_enough():
 
 
 @pytest.mark.parametrize("side", ["source", "target"])
+@pytest.mark.many_cases
 def test_no_missing_privilege_is_noticed_only_after_a_change(side):
     rights = {(need.path.partition("/{")[0], need.privilege) for need in needs_of(["remote_migrate", f"remote.{side}"])}
     optional = set()

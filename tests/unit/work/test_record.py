@@ -100,6 +100,7 @@ def test_a_dead_owner_on_this_machine_is_not_waited_for(lab):
 
 @pytest.mark.parametrize("finishes", [False, True])
 @pytest.mark.parametrize("paused_at", range(1, 22))
+@pytest.mark.many_cases
 def test_a_takeover_between_any_two_requests_has_one_winner(lab, paused_at, finishes):
     taken = []
 
@@ -127,6 +128,7 @@ def test_a_takeover_between_any_two_requests_has_one_winner(lab, paused_at, fini
 
 @pytest.mark.parametrize("same_machine", [True, False])
 @pytest.mark.parametrize("killed_at", range(1, 37))
+@pytest.mark.many_cases
 def test_a_run_that_is_killed_at_any_request_loses_no_debt(lab, killed_at, same_machine):
     def kill(number):
         if number == killed_at:
