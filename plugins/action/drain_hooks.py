@@ -40,5 +40,6 @@ class ActionModule(ApiAction):
         if migrated:
             self._report().say(f"{options['node']}: {format_count(migrated, 'guest')} migrated in total")
         if drain.get("report"):
-            self.write_report("drain", drain["report"], result | {"node": options["node"], "state": drain["state"]})
+            path = str(absolute_path(str(drain["report"])))
+            self.write_report("drain", path, result | {"node": options["node"], "state": drain["state"]})
         return {"changed": False, "migrated": migrated}

@@ -135,7 +135,7 @@ class Action(ActionBase):
             return self._result()
         with tracing(self._show_trace if Display().verbosity >= VERBOSITY else None) as self._trace:
             result = self._result()
-        if "trace" in result:
+        if "trace" in result and self._task.failed_when != [False]:
             Display().display(f"Trace of the failure: {result['trace']}", color="yellow")
         return result
 

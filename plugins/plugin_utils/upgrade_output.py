@@ -72,7 +72,7 @@ class UpgradeTerminal:
         if journal["paused"]:
             self.report.say(journal["paused"])
         # The failed task has printed why the upgrade has stopped.
-        for text in work_report.action_lines(report, guests=report["good"]):
+        for text in work_report.action_lines(report, failures=report["good"]):
             self.report.say(text, "yellow")
         for text in report["outstanding"]:
             self.report.say(f"  Not in effect: {text}", "yellow")

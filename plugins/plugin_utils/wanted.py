@@ -62,7 +62,7 @@ class WantedAction(InventoryAction):
             raise Invalid(f"The cluster file {where} has no variables. Write it with the playbook pve.mobility.export.")
         others = [str(name) for name in found if name not in VARIABLES]
         refuse_misspelt(others, VARIABLES, found)
-        templates = " ".join(re.findall(r"{{.*?}}", text, re.DOTALL))
+        templates = " ".join(part.partition("{{")[2] for part in text.split("}}")[:-1])
         used = set(re.findall(r"\w+", templates))
         unused = [name for name in others if name not in used]
         if unused and warn:

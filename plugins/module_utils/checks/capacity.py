@@ -17,8 +17,18 @@ from .finding import Finding, Kind, Severity
 
 MEMORY = Kind.of_target("memory", Severity.BLOCK, "first migrate or shut down other guests there")
 HEADROOM = Kind.of_target("memory-headroom", Severity.WARN, "adjust the threshold memory_headroom to your cluster")
-TOO_BIG = Kind("memory-too-big", Severity.BLOCK, "choose a bigger node, or give the VM less memory")
-TOO_MANY = Kind("cpu-too-many", Severity.BLOCK, "choose a bigger node, or give the VM fewer cores")
+TOO_BIG = Kind(
+    "memory-too-big",
+    Severity.BLOCK,
+    "choose a bigger node, or give the VM less memory",
+    plan_remedy="give the VM less memory",
+)
+TOO_MANY = Kind(
+    "cpu-too-many",
+    Severity.BLOCK,
+    "choose a bigger node, or give the VM fewer cores",
+    plan_remedy="give the VM fewer cores",
+)
 CPUS = Kind.of_target("cpu-headroom", Severity.WARN, "adjust the threshold cpu_overcommit to your cluster")
 
 BUSY = Kind.of_target("cpu-busy", Severity.WARN, "wait until it has less to do")
@@ -26,6 +36,11 @@ BUSY = Kind.of_target("cpu-busy", Severity.WARN, "wait until it has less to do")
 _BUSY_GUEST = 0.5
 """The threads that a guest keeps busy from which it would notice a saturated node."""
 _SATURATED = 0.9
+
+
+def locks_its_memory(move: MoveFacts) -> bool:
+    """Return whether the guest has PCI passthrough, with which none of its memory can be shared or swapped."""
+    return move.config is not None and any(device.kind == "hostpci" for device in move.config.devices)
 
 
 def check_memory(move: MoveFacts) -> Iterator[Finding]:
@@ -46,9 +61,7 @@ def check_memory(move: MoveFacts) -> Iterator[Finding]:
             needs=memory,
             has=target.maxmem,
         )
-        # PCI passthrough locks all memory of a VM, so none of it can be swapped.
-        is_locked = move.config is not None and any(device.kind == "hostpci" for device in move.config.devices)
-        yield too_big if is_locked else too_big.unsure(f"{target.name} may have swap")
+        yield too_big if locks_its_memory(move) else too_big.unsure(f"{target.name} may have swap")
         return
     need, present = _load_to_move(move), move.load_of_target
     if not need.memory:
@@ -57,13 +70,14 @@ def check_memory(move: MoveFacts) -> Iterator[Finding]:
     evidence: dict[str, Any] = {"node": target.name, "needs": need.memory, "has": target.maxmem}
     evidence |= {"promised": present.least, "used": present.held}
     if after.left < 0:
-        users = "its guests, with those being migrated there," if move.arriving else "its guests"
-        yield MEMORY.found(
+        users = "the guests there, with those being migrated," if move.arriving else "the guests there"
+        full = MEMORY.found(
             f"{guest.label} would fill the memory of {target.name} to {after.percent(after.needed)} %: it uses"
             f" {format_size(need.used)}, {users} use {format_size(present.held)}, and the node itself needs"
             f" {format_size(after.own)} of {format_size(after.total)}",
             **evidence,
-        ).unsure("guests may share pages, and the node may have swap")
+        )
+        yield full if locks_its_memory(move) else full.unsure("guests may share pages, and the node may have swap")
         return
     facts = move.state.facts(target.name)
     if facts is not None and facts.assumed_cache > after.left:

@@ -13,7 +13,12 @@ from ..model.moves.move import Mode, MoveFacts
 from .cpu_models import PASSES_THROUGH, lost_features, required_cpu_flags
 from .finding import Finding, Kind, Severity
 
-ARCH = Kind("cpu-arch", Severity.BLOCK, "choose a target with the same CPU architecture")
+ARCH = Kind(
+    "cpu-arch",
+    Severity.BLOCK,
+    "choose a target with the same CPU architecture",
+    plan_remedy="keep it on nodes with its CPU architecture",
+)
 VENDOR = Kind(
     "cpu-vendor",
     Severity.BLOCK,

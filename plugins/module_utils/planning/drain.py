@@ -220,7 +220,7 @@ def stay_of(held: HeldGuest, step: int, policy: Policy, cause: Finding | None = 
     """
     guest = held.guest
     reason = held.why.shortage or cause or held.why.first
-    why, remedy = reason.message, reason.in_plan(with_offer=held.why.may_be_accepted).remedy
+    why, remedy = reason.message, held.why.remedy_for(reason)
     ids, fault = held.why.ids, held.why.fault
     if _is_at_rest(guest):
         fate = Fate.STAYS

@@ -163,6 +163,9 @@ def write_drain(path: str, result: Mapping[str, Any]) -> None:
         facts["left"] = [{**row, "node": ""} for row in facts["left"]]
     report = of_nodes(title, [node | facts], isos=result.get("isos") or ())
     report["answer"] = answer(report, success if good else failure)
+    if good and state != "drained" and not (result.get("changed") or facts["moves"]):
+        # Without a record of a drain, nothing is known of its guests.
+        report["answer"] = " ".join([f"Nothing was changed for {name}.", *result.get("warnings", ())])
     write(path, report, cluster=result["cluster"])
 
 
@@ -337,7 +340,8 @@ def headline(report: Mapping[str, Any], outcome: str = "") -> str:
     if report["nodes"] and not totals["nodes"]:
         done = "Only guests migrated"
     moves = f"{format_count(totals['moves'], 'migration')}, {size(totals['bytes'])}"
-    text = f"{done} in {format_duration(totals['seconds'])}: {moves}" if totals["seconds"] else done
+    span = "after" if outcome and totals["failed"] else "in"
+    text = f"{done} {span} {format_duration(totals['seconds'])}: {moves}" if totals["seconds"] else done
     if later := sum(move["state"] == "maintenance" for row in report["nodes"] for move in row["moves"]):
         text += f", and {format_count(later, 'migration')} left to HA maintenance mode"
     if totals["rebooted"]:
@@ -372,13 +376,11 @@ def lines(report: Facts) -> list[str]:
     return [first, *action_lines(report), *skipped, *done_lines(report)]
 
 
-def action_lines(report: Facts, *, guests: bool = True) -> list[str]:
-    """Return what the reader has to deal with. :param guests: whether that includes those that failed or are off."""
-    found = []
-    if guests:
-        rest = dict(_rest(report))
-        found += _guest_lines(_FAILED, rest.get(_FAILED, []))
-        found += _guest_lines(_SHUT_DOWN, [row for row in rest.get(_SHUT_DOWN, []) if row["state"] == "stopped"])
+def action_lines(report: Facts, *, failures: bool = True) -> list[str]:
+    """Return what the reader has to deal with. :param failures: whether that includes the failed migrations."""
+    rest = dict(_rest(report))
+    found = _guest_lines(_FAILED, rest.get(_FAILED, [])) if failures else []
+    found += _guest_lines(_SHUT_DOWN, [row for row in rest.get(_SHUT_DOWN, []) if row["state"] == "stopped"])
     for row in report["nodes"]:
         if files := format_short_list(row["kept_files"]):
             found.append(f"  {row['name']} keeps your version of {files}; the package has a new one")

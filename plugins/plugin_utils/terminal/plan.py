@@ -141,7 +141,9 @@ def _warnings(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
     for name, labels in group_by_key(warned).items():
         kind = known.get(name)
         if name in texts and kind is not None and kind.severity is not Severity.INFO and kind is not PENDING:
-            yield f"  Warning {name} for {format_short_list(list(dict.fromkeys(labels)))}: {texts[name]}", "yellow"
+            guests = format_short_list(list(dict.fromkeys(labels)))
+            subject = name if texts[name].startswith(f"{guests} ") else f"{name} for {guests}"
+            yield f"  Warning {subject}: {texts[name]}", "yellow"
 
 
 def _shutdown_lines(rows: Sequence[Mapping[str, Any]]) -> Iterator[tuple[str, str | None]]:

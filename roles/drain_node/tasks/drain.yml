@@ -121,14 +121,14 @@
             msg: >-
               {{ drain_node_switched.msg | default(ansible_failed_result.msg | default('It failed')) }}
               {% if drain_node_switched.failure.switched is not defined %}Maintenance mode was switched off again.{% endif %}
-
-    - name: Add what maintenance mode has migrated
-      pve.mobility.drain_hooks:
-        step: total
-        node: "{{ drain_node_name }}"
-        results: ["{{ drain_node_result | combine({'state': 'drained'}) }}", "{{ drain_node_switched }}"]
-      register: drain_node_total
-      when: drain_node_uses_maintenance and not ansible_check_mode
+      always:
+        - name: Add what maintenance mode has migrated
+          pve.mobility.drain_hooks:
+            step: total
+            node: "{{ drain_node_name }}"
+            results: ["{{ drain_node_result | combine({'state': 'drained'}) }}", "{{ drain_node_switched }}"]
+          register: drain_node_total
+          when: not ansible_check_mode
   always:
     - name: Run the hook after the drain, also if it has failed
       ansible.builtin.include_tasks: after_drain.yml

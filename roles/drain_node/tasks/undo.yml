@@ -42,13 +42,25 @@
       register: drain_node_followed
       when: drain_node_leaving.to_return | default([]) != []
 
-    - name: End maintenance mode, and wait for those guests
-      pve.mobility.node_maintenance:
-        node: "{{ drain_node_name }}"
-        state: inactive
-        timeout: "{{ drain_node_maintenance_timeout }}"
-      delegate_to: "{{ drain_node_delegate }}"
-      register: drain_node_switched
+    - name: End maintenance mode
+      block:
+        - name: End maintenance mode, and wait for those guests
+          pve.mobility.node_maintenance:
+            node: "{{ drain_node_name }}"
+            state: inactive
+            timeout: "{{ drain_node_maintenance_timeout }}"
+          delegate_to: "{{ drain_node_delegate }}"
+          register: drain_node_switched
+      always:
+        - name: Report what maintenance mode has migrated before it failed
+          pve.mobility.drain_hooks:
+            step: total
+            node: "{{ drain_node_name }}"
+            results:
+              - {state: "{{ drain_node_state }}", report: "{{ drain_node_report }}"}
+              - "{{ drain_node_followed }}"
+              - "{{ drain_node_switched }}"
+          when: drain_node_switched is failed and not ansible_check_mode
 
 - name: Start or migrate the guests between the hooks
   block:
@@ -125,7 +137,7 @@
     that: drain_node_away | length == 0
     fail_msg: >-
       Not all guests can return to {{ drain_node_name }}:
-      {% for row in drain_node_away %}{{ row.vmid }} {{ row.name }}: {{ row.why }}. {% endfor %}
+      {% for row in drain_node_away %}{{ [row.vmid, row.name] | select | join(' ') }}: {{ row.why }}. {% endfor %}
     quiet: true
   when: drain_node_state == 'returned'
   vars:

@@ -127,7 +127,7 @@ def test_a_linked_clone_is_only_replicated_after_its_template() -> None:
 def test_the_plan_of_an_upgrade_shows_the_warnings_of_its_moves() -> None:
     plan = plan_upgrade(snapshot(start({"name": "db", "hugepages": "2"}), "pve1")).as_dict()
     problem = "100 db has hugepages (2), and needs enough free huge pages of that size on pve2"
-    line = f"  Warning node-setting for 100 db: {problem}; check that the target provides it"
+    line = f"  Warning node-setting: {problem}; check that the target provides it"
     assert (line, "yellow") in upgrade_lines(plan)
 
 
@@ -160,7 +160,7 @@ def test_a_long_wait_says_what_it_is_for() -> None:
     assert lines == ["  Waiting for pve2 (45 s so far)", "  Waiting for pve2 (5 min 45 s so far)"]
 
 
-@pytest.mark.main_path
+@pytest.mark.always
 def test_playbooks_say_what_stays_where_it_was() -> None:
     guest = {"disk": "tank:1G", "running": False, "replicate": {"pve2": {"last_sync": "1m"}}}
     with running_lab(cluster(guest, storages={"tank": ZFS, "fast": ZFS | {"pool": "fast"}})) as lab:

@@ -78,6 +78,28 @@ def test_a_guest_that_stayed_does_not_wait_for_the_failback(tmp_path):
     assert [(row["vmid"], row["way"][-1]) for row in returned["guests"]] == [(100, "pve1")]
 
 
+@pytest.mark.parametrize("state", ["drained", "returned"])
+def test_the_report_has_the_failure_of_maintenance_mode(tmp_path, state):
+    report = tmp_path / "report.json"
+    variables = {"node": "pve1", "maintenance": True}
+    with running_lab(CLUSTER | {"node_defaults": {"release": 9.3}}) as lab:
+        if state == "returned":
+            play("pve.mobility.evacuate_node", lab, variables=variables)
+        lab.control("POST", "/fault", {"task": "qmigrate", "vmid": 100, "effect": {"fail": "boom"}})
+        variables |= {"state": state, "report": str(report)}
+        play("pve.mobility.evacuate_node", lab, variables=variables)
+    made = json.loads(report.read_text())
+    assert (made["good"], made["totals"]["failed_moves"]) == (False, 1), made["answer"]
+    assert "boom" in made["answer"] and "left to HA" not in made["answer"]
+
+
+def test_the_report_of_a_return_without_a_drain_claims_nothing(tmp_path):
+    report = tmp_path / "report.json"
+    with running_lab(CLUSTER) as lab:
+        play("pve.mobility.evacuate_node", lab, variables={"node": "pve2", "state": "returned", "report": str(report)})
+    assert json.loads(report.read_text())["answer"].startswith("Nothing was changed for pve2.")
+
+
 OWN = {"kind": "drain", "subject": "PVE1", "state": "waiting", "flags": [{"kind": "maintenance"}], "stopped": []}
 
 

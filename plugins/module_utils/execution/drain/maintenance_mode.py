@@ -42,16 +42,24 @@ def with_moves_of_ha(drain: Result, switches: Sequence[Result], *, returning: bo
     """
     result = {**drain, **drain.get("failure", {})}
     by_ha: dict[int, Result] = {}
+    is_switched = True
     for switch in switches:
-        by_ha |= {move["vmid"]: move for move in switch.get("moves", ())}
-        result["duration_s"] = (result.get("duration_s") or 0) + switch.get("duration_s", 0)
-    own = [move for move in result.get("moves", ()) if move["state"] != MAINTENANCE or move["vmid"] not in by_ha]
+        facts = {**switch, **switch.get("failure", {})}
+        by_ha |= {move["vmid"]: move for move in facts.get("moves", ())}
+        result["duration_s"] = (result.get("duration_s") or 0) + facts.get("duration_s", 0)
+        if switch.get("failed"):
+            result |= {"failed": True, "msg": switch.get("msg", "")}
+            is_switched = facts.get("switched", False)
+    own = []
+    for move in result.get("moves", ()):
+        if move["state"] != MAINTENANCE or (is_switched and move["vmid"] not in by_ha):
+            own.append(move)
     if returning:
         return result | {"moves": [*by_ha.values(), *own]}
     gone = {vmid for vmid, move in by_ha.items() if move["state"] == "moved"}
     result["moves"] = [*own, *by_ha.values()]
     result["left"] = [row for row in result["left"] if row["vmid"] not in gone]
-    if result["empty"] is False and gone:
+    if result["empty"] is False and gone and is_switched:
         result["empty"] = all(row["status"] == "stopped" and not row["moving"] for row in result["left"])
     return result
 

@@ -15,7 +15,7 @@ from ...common.failures import cause
 from ...common.quantity import format_count, format_duration, format_short_list
 from ...model.verdicts.final_state import casualties_of
 from ...planning.guest_actions import guest_actions_of_step, guest_rows
-from ...planning.placement.plan import Move, Plan, Step, parse_plan
+from ...planning.placement.plan import Move, Plan, Step, cannot_leave, parse_plan
 from ...planning.placement.progress import DONE, FAILED, MAINTENANCE, SYNCING
 from ...planning.placement.refusal import plan_refusal_message
 from ...planning.placement.verdict import DrainVerdict
@@ -154,8 +154,8 @@ def explain_refusal(plan: Plan, step: int, report: Report, *, in_upgrade: bool =
     causes = {stay.problem: stay for stay in plan.stays}
     alike = []
     if stay := causes.get(first):
-        alike = [item for item in plan.stays if (item.fate, item.why) == (stay.fate, stay.why)]
-        first = format_short_list([item.label for item in alike]) + first.removeprefix(stay.label)
+        alike = [item for item in plan.stays if (item.fate, item.explanation) == (stay.fate, stay.explanation)]
+        first = cannot_leave(format_short_list([item.label for item in alike]), stay.node) + stay.explanation
         others = [problem for problem in others if causes.get(problem) not in alike]
     stays = tuple(item for item in plan.stays if item not in alike)
     if plan.moves or stays or others:

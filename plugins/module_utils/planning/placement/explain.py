@@ -37,6 +37,7 @@ class TargetRefusals:
     :ivar alone: whether the cluster has no other node at all.
     :ivar fault: a fault of the cluster without which some node would take the guests.
     :ivar shortage: the room that a milder way to migrate lacks, if ``reasons`` only has objections to a harsher one.
+    :ivar also_full: by node, the room that it lacks besides its ``reasons``.
     """
 
     unit: tuple[Guest, ...]
@@ -45,6 +46,7 @@ class TargetRefusals:
     alone: bool = False
     fault: Finding | None = None
     shortage: Finding | None = None
+    also_full: dict[str, Finding] = field(default_factory=dict)
 
     @property
     def room(self) -> bool:
@@ -92,7 +94,16 @@ class TargetRefusals:
     @property
     def may_be_accepted(self) -> bool:
         """Whether some node has only unproven findings against it, so that ``accept`` could help."""
-        return any(all(reason.offer for reason in found) for found in self.reasons.values())
+        with_room = (found for node, found in self.reasons.items() if node not in self.also_full)
+        return any(all(reason.offer for reason in found) for found in with_room)
+
+    def remedy_for(self, reason: Finding) -> str:
+        """Return the remedy for one of the reasons. It says so if no node would have room after it."""
+        remedy = reason.in_plan(with_offer=self.may_be_accepted).remedy
+        if self.reasons and self.reasons.keys() <= self.also_full.keys() and reason.id not in ROOM:
+            closest = next(iter(self.ranked))
+            return f"{remedy}. Besides, {self.also_full[closest].message}"
+        return remedy
 
     def most_common_cause(self, causes: Iterable[Finding]) -> Finding | None:
         """Return the cause that excludes the most nodes."""
@@ -156,6 +167,11 @@ class TargetRefusals:
     def blocked(self, node: str, findings: Sequence[Finding]) -> None:
         """Record the findings as the reasons against the node."""
         self.reasons[node] = tuple(findings)
+
+    def blocked_besides_room(self, node: str, findings: Sequence[Finding]) -> None:
+        """Record what would keep the guest from a full node even if it had room."""
+        self.also_full.setdefault(node, self.reasons[node][0])
+        self.blocked(node, findings)
 
     def note_ha_chooses_target(self, nodes: Iterable[Node], why: str) -> None:
         """Note that the HA manager would choose among these nodes itself."""

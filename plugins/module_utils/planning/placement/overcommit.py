@@ -7,7 +7,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Mapping
 
-from ...checks.capacity import MEMORY
+from ...checks.capacity import MEMORY, locks_its_memory
 from ...model.moves.move import MoveFacts
 from ...model.moves.volume_transfer import Route
 from .capacity import NO_MEMORY, NO_STORAGE, Ledger, ResourceNeed, resources_for_move
@@ -34,6 +34,8 @@ def offer_overcommit(
     if blocking - {MEMORY.id} or not ledger.fits(name, _filled_on_thin_pools(moves)):
         return
     needed = blocking | {MEMORY.id if reasons[0].id == NO_MEMORY else NO_STORAGE}
+    if MEMORY.id in needed and any(map(locks_its_memory, moves)):
+        return
     disks = ResourceNeed.total(map(resources_for_move, moves)).disks
     if not ledger.fits(name, ResourceNeed(0, disks)):
         needed.add(NO_STORAGE)

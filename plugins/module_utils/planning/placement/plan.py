@@ -206,9 +206,13 @@ class Stay:
         return f"{self.guest} {self.name}" if self.name else str(self.guest)
 
     @property
+    def explanation(self) -> str:
+        return f"{self.why}; {self.remedy}."
+
+    @property
     def problem(self) -> str:
         """The entry in ``problems`` of a drain that the guest holds up."""
-        return f"{cannot_leave(self.label, self.node)}{self.why}; {self.remedy}."
+        return cannot_leave(self.label, self.node) + self.explanation
 
 
 def cannot_leave(label: str, node: str) -> str:

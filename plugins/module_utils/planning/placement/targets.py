@@ -608,13 +608,13 @@ class TargetSearch:
             judged = (self.movers.judge(self.facts_for(guest, node)) for guest in unit)
             found = [finding for item in judged for finding in item.blocking if finding.id not in ROOM]
             if found:
-                why.blocked(node.name, found)
+                why.blocked_besides_room(node.name, found)
             seen.append(tuple(sorted(item.id for item in found)))
             if len(seen) >= ENOUGH and len(set(seen)) == 1:
                 # What two nodes have in common lies with the guest.
                 if found:
                     for other in crowded:
-                        why.blocked(other.name, found)
+                        why.blocked_besides_room(other.name, found)
                 return
 
     def _may_steer(self, unit: tuple[Guest, ...]) -> bool:
