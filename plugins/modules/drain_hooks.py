@@ -44,6 +44,11 @@ options:
     type: bool
     default: false
     version_added: 1.7.0
+  gives_up:
+    description: For V(decide), whether the drain is abandoned.
+    type: bool
+    default: false
+    version_added: 1.7.0
   results:
     description: For V(total), the result of the drain with its C(state), and then those of the switch of the mode.
     type: list
@@ -118,9 +123,10 @@ from ..module_utils.api.errors import Invalid
 from ..module_utils.argument_spec import spec
 from ..module_utils.execution import status
 from ..module_utils.execution.drain.hooks import OwedHooks, wait_for_moves
-from ..module_utils.execution.drain.maintenance_mode import decide_end
+from ..module_utils.execution.drain.maintenance_mode import decide_end, is_worth_waiting_for
 from ..module_utils.execution.drain.request import from_options
 from ..module_utils.execution.drain.restore import start_before_failback
+from ..module_utils.execution.locate import read_resources
 from ..module_utils.planning.guest_actions import ACTIONS
 from ..module_utils.surface import Call, main
 from ..module_utils.work.record import RECORD_OPTIONS
@@ -133,6 +139,7 @@ SPEC = spec(
         "choices": ["load", "wait", "wait_back", "start", "add", "due", "settle", "abandon", "decide", "total"],
     },
     maintenance={"type": "bool", "default": False},
+    gives_up={"type": "bool", "default": False},
     results={"type": "list", "elements": "dict", "default": []},
     guests={"type": "list", "elements": "dict", "default": []},
     files={"type": "list", "elements": "str", "default": []},
@@ -149,6 +156,9 @@ def work(call: Call) -> dict[str, Any]:
     if params["step"] == "decide":
         recorded = status.run(call.session)["work"]
         end = decide_end(recorded, params["node"], is_asked_for=params["maintenance"], take_over=params["take_over"])
+        if end["ends"]:
+            nodes = read_resources(call.session).nodes
+            end["ends"] = is_worth_waiting_for(params["node"], nodes, call.report, gives_up=params["gives_up"])
         return {"changed": False, **end}
     guests = params["guests"] or []
     if not all(isinstance(row.get("vmid"), int) and row.get("action") in ACTIONS for row in guests):

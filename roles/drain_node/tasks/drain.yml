@@ -113,6 +113,7 @@
             node: "{{ drain_node_name }}"
             state: inactive
           delegate_to: "{{ drain_node_delegate }}"
+          register: drain_node_switched_off
           # The guests that have left would move once more, and a live move has just killed one.
           when: not drain_node_switched.failure.switched | default(false)
 
@@ -120,7 +121,7 @@
           ansible.builtin.fail:
             msg: >-
               {{ drain_node_switched.msg | default(ansible_failed_result.msg | default('It failed')) }}
-              {% if drain_node_switched.failure.switched is not defined %}Maintenance mode was switched off again.{% endif %}
+              {% if drain_node_switched_off is changed %}Maintenance mode was switched off again.{% endif %}
       always:
         - name: Add what maintenance mode has migrated
           pve.mobility.drain_hooks:

@@ -14,6 +14,7 @@
     step: decide
     node: "{{ drain_node_name }}"
     maintenance: "{{ drain_node_wants_maintenance }}"
+    gives_up: "{{ drain_node_state == 'abandoned' }}"
     take_over: "{{ drain_node_take_over }}"
   register: drain_node_mode
 

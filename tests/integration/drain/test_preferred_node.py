@@ -100,6 +100,17 @@ def test_the_report_of_a_return_without_a_drain_claims_nothing(tmp_path):
     assert json.loads(report.read_text())["answer"].startswith("Nothing was changed for pve2.")
 
 
+def test_the_drain_of_a_node_that_died_in_maintenance_mode_is_given_up():
+    with running_lab(CLUSTER | {"node_defaults": {"release": 9.3}}) as lab:
+        play("pve.mobility.evacuate_node", lab, variables={"node": "pve1", "maintenance": True})
+        lab.control("POST", "/node", {"node": "pve1", "action": "power-off"})
+        lab.control("POST", "/advance", {"seconds": 300})
+        variables = {"node": "pve1", "state": "abandoned", "pve_api_host": lab.info["hosts"][1]}
+        said = play("pve.mobility.evacuate_node", lab, variables=variables)
+    assert said.code == 0, said.text
+    assert "pve1 is still in HA maintenance mode" in said, said.text
+
+
 OWN = {"kind": "drain", "subject": "PVE1", "state": "waiting", "flags": [{"kind": "maintenance"}], "stopped": []}
 
 

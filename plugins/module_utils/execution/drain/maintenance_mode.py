@@ -7,8 +7,10 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from ...model.cluster.resources import Node
 from ...model.records.record import MAINTENANCE_MODE
 from ...planning.placement.progress import MAINTENANCE
+from ...work.report import Report
 from .record import KIND
 
 Result = Mapping[str, Any]
@@ -33,6 +35,16 @@ def decide_end(work: Sequence[Result], node: str, *, is_asked_for: bool, take_ov
             guests_are_off |= bool(row["stopped"])
     # If other work holds the node, the drain's next step refuses, and says why.
     return {"ends": (is_ours or is_asked_for) and not is_held, "guests_are_off": guests_are_off}
+
+
+def is_worth_waiting_for(name: str, nodes: Sequence[Node], report: Report, *, gives_up: bool) -> bool:
+    """Return whether to end the mode and wait for that. Only a node that runs can leave it, but it may be rebooting."""
+    node = next((node for node in nodes if node.name.lower() == name.lower()), None)
+    if node is not None and node.status != "offline":
+        return True
+    if node is not None and not gives_up:
+        report.say(f"{node.name} is offline. If it will not return, give the drain up with state=abandoned.", "yellow")
+    return not gives_up
 
 
 def with_moves_of_ha(drain: Result, switches: Sequence[Result], *, returning: bool) -> dict[str, Any]:
