@@ -1648,8 +1648,8 @@ releases:
         owner had shut down since the plan.\n- A migration was started again after
         somebody had stopped its task.\n- A healthy replica seemed broken if jobs
         finished while its nodes were read. A repair then set it aside, or\n  deleted
-        it with ``discard``.\n\nThese runs are now refused:\n\n- ``pinned=auto``
-        during a fault of the cluster. Fix the fault, or use ``stay`` or ``pinned=stop``.\n-
+        it with ``discard``.\n\nThese runs are now refused:\n\n- ``pinned=auto`` during
+        a fault of the cluster. Fix the fault, or use ``stay`` or ``pinned=stop``.\n-
         A migration or recovery with the new finding ``cpu-arch``. For a guest that
         you emulate, set ``accept=cpu-arch``.\n- A migration that copies a local volume
         offline to iSCSI or ZFS over iSCSI, which would fail (``format-mismatch``).
@@ -1660,3 +1660,185 @@ releases:
     fragments:
     - 1.6.0.yml
     release_date: '2026-12-31'
+  1.7.0:
+    changes:
+      bugfixes:
+      - A task with ``async`` no longer hangs with ``-vvv``.
+      - The ``nofailback`` of an HA group of Proxmox VE 8.4 is heeded.
+      - The command for a tunnel to the API has the port and the key of the host.
+        None is printed if SSH needs more, such as a jump host.
+      - The login through the inventory works with ``omit``, with a sudo password
+        from ``vars_files``, and with ``ansible_ssh_host``.
+      - The record of work is no longer read from a node without quorum, which may
+        show an old one.
+      - drain - a return that was interrupted while a VM was off for its restart migration
+        starts that VM when it is run again. It ended with ok, and left the VM off.
+      - drain - the report of a return no longer says that all guests are back if
+        no drain is recorded.
+      - drain, rolling_upgrade - a plan names the real cause that keeps a guest on
+        its node, such as passthrough or short memory, and no longer suggests ``mode=restart``,
+        or an ``accept`` that would not let the guest migrate.
+      - drain_node - the drain of a node that has died in maintenance mode can be
+        abandoned. The node stays in that mode.
+      - drain_node - the reports of a drain and of its return include what HA has
+        migrated for maintenance mode, also if that has failed.
+      - drift - on a cluster without ZFS, no guest is listed as lacking a replication
+        rule.
+      - drift, apply, export - a cluster file with more than 400,000 values or 50
+        levels, counting its aliases, is refused at once. It could exhaust the memory
+        of the controller, or crash the task.
+      - failover_check, recover_node - count the disks that pending changes add or
+        remove.
+      - lab - a node that has left the cluster answers with the configuration that
+        it saw last, including pools and their comments, as in Proxmox VE.
+      - lab - the removal of a job fails if its target has left the cluster, as in
+        Proxmox VE.
+      - migrate - admits a guest in the same way whether it is named, selected or
+        one of several. With a selector, it did not wait for the memory of a VM that
+        was leaving the target, and ran replication before its checks.
+      - migrate - forks that ask for the same migration all succeed.
+      - migrate, drain - refuse a ``target_storage`` after which each replication
+        run would fail.
+      - migrate, drain, apply - a guest is not migrated off a node that is shutting
+        down (``node-shutting-down``). It arrived off and missed the start at its
+        node's boot, or HA held the shutdown up.
+      - migrate, drain, rolling_upgrade - a VM with ``hugepages`` counts with all
+        its memory.
+      - migrate, drain, rolling_upgrade - a bridge of the same name counts as missing
+        if the nodes' addresses show that it leads to another network.
+      - move_disk - refuses two moves after which each replication run failed, a disk
+        that leaves shared storage for one other than ZFS, and the kept source of
+        a disk with ``replicate=0``.
+      - recover_node, rolling_upgrade - HA's failback could overwrite the data that
+        a recovery keeps on the dead node.
+      - replication_job - a job that waits for its removal is removed with ``cleanup=keep``
+        or ``force``, and when its target has left the cluster.
+      - rolling_upgrade - a node is only done if its guests still run after the time
+        that they get to boot.
+      - rolling_upgrade - a resumed run keeps the guests on their node that the first
+        plan kept, and no longer says of guests that they cannot return when they
+        can.
+      - rolling_upgrade - a run whose report says that it has failed no longer exits
+        with 0.
+      - rolling_upgrade - guests that an interrupted upgrade of 1.6.0 has left ignored
+        go back to HA when their node is online or they are recovered, and never during
+        a migration.
+      - rolling_upgrade - the report names a guest that was to stay, and that HA has
+        recovered to another node.
+      - rolling_upgrade, drain - a guest stayed off if its node's shutdown had stopped
+        it, or if HA had taken it to another node after the run had shut it down.
+      - status - names each guest that an interrupted restart migration has left off.
+      - status - names the guests that an abandoned drain or upgrade could not start
+        again (``guest-left-off``), and those that stay frozen in the maintenance
+        mode of a drain.
+      known_issues:
+      - rolling_upgrade - HA does not recover a frozen guest whose node does not return
+        from its reboot. Use ``recover_node``.
+      - rolling_upgrade - if a node fails between the shutdown of an HA-managed guest
+        that stays and its freeze, that guest is off until the upgrade starts it.
+        If the controller has died too, run the upgrade again.
+      major_changes:
+      - rolling_upgrade - a VM migrates live or reboots with its node, so that its
+        start does not depend on the controller. Only ``max_down`` still causes a
+        restart migration of a VM.
+      - rolling_upgrade - version 1.6.0 could run an HA-managed guest on two nodes
+        if its node lost the cluster. HA now keeps every guest. One that stays is
+        frozen for the reboot, and failback and HA's balancer are turned off where
+        they would interfere. If the node does not return, ``recover_node`` starts
+        the guest elsewhere.
+      minor_changes:
+      - A loop logs in through the inventory once, instead of once for each item.
+      - A play for a node is refused if the shell has the API host and the credentials
+        of another cluster, unless the node's own environment has a connection. Set
+        ``pve_api_host`` and the credentials in the inventory.
+      - A refusal names the credentials that it has found. ``-e pve_api_user=root@pam``
+        overrules another role's ``pve_api_user``.
+      - The record in the cluster has format 8. Older ones still open.
+      - The variable ``PROXMOX_URL`` of the inventory of community.proxmox names an
+        API host, if nothing else does.
+      - "Without credentials, a task is refused if SSH does not reach the host that
+        names its cluster, and no other node recognizes that host. This affects a
+        guest from the inventory of community.proxmox whose node is unreachable. If
+        Ansible runs on a node, it also affects an unreachable ``pve_nodes``, and
+        a task that an unreachable host delegates to ``localhost``. Add the ``-e pve_api_host=\u2026``
+        that the refusal prints. ``PROXMOX_HOST`` is not enough if the name or a group
+        of the host suggests a node."
+      - Without the group ``pve_nodes``, a refusal prints your command with a host
+        of your inventory, and with ``-b`` for a user with sudo.
+      - audit, failover_check - report a storage or bridge that is not active on a
+        node, a storage that is only marked as shared, and one that does not allow
+        its content.
+      - audit, replication_audit - report a job whose target has left the cluster,
+        or whose removal waits for its target.
+      - drain, rolling_upgrade - a reason that does not fit beside its guest is printed
+        below it, without the guest's name.
+      - lab - ``GET /lab/twice`` lists each time that a guest has run on two nodes
+        at once. The saved state has format 9, and older ones still load.
+      - migrate - warns of pending changes with which the guest could not start on
+        its target.
+      - move_disk - warns if HA could no longer recover the guest, and refuses a disk
+        whose replica would lack its pool or the space.
+      - recover_node - also recovers guests that HA has frozen on the dead node.
+      - replication_job, replication_policy, migrate, move_disk - a copy that is known
+        to fill a pool with other data is refused (``space-headroom``). ``replication_job``
+        and the playbook ``replicate`` take ``accept`` for that.
+      - rolling_upgrade - a node that you have put into HA maintenance mode can be
+        upgraded, and stays in that mode. ``accept_checks=nodes:NAME`` lets the other
+        nodes be upgraded meanwhile.
+      - rolling_upgrade - the summary begins with what needs action, and lists each
+        shutdown once, with its reason.
+      - rolling_upgrade - with ``homing``, a guest only leaves if the plan brings
+        it home.
+      - rolling_upgrade, drain - if memory is short, the controller and the gateway
+        get it first.
+      - status - names settings that abandoned work could not give back, with their
+        commands in a safe order.
+      release_summary: "This release fixes these faults of 1.6.0, which could harm
+        guests or the wrong cluster:\n\n- An upgrade could run an HA-managed guest
+        on two nodes if its node lost the cluster.\n  **Do not start another upgrade
+        with 1.6.0 on a cluster with HA.**\n- A task could change another cluster
+        than the one of its play or inventory, and succeed.\n- ``--limit localhost,pve2``
+        upgraded and rebooted all nodes.\n- On a node, a task with a token could work
+        as root@pam instead.\n- After an upgrade was given up, HA's failback could
+        overwrite the data that a recovery keeps on the dead node, and a\n  recovered
+        guest could stay without HA.\n- Guests stayed off if the controller died during
+        a restart migration, if their node shut down during the run, or if HA\n  took
+        them to another node. ``status`` did not name all of them.\n- Some disk moves,
+        and migrations with ``target_storage``, succeeded and made each later replication
+        run fail.\n- A first copy for a replica could fill a pool that other guests
+        use.\n- A VM with ``hugepages`` was sent to a node without enough memory.\n\nThese
+        runs are now refused:\n\n- A playbook with a ``--limit`` that it would ignore,
+        and a task whose cluster is in doubt. The refusal says what to set.\n- A disk
+        move or a ``target_storage`` that would break replication.\n- A copy that
+        is known to fill a pool with other data (``space-headroom``).\n- A migration
+        off a node that is shutting down, or to a bridge of the same name in another
+        network.\n- A cluster file with more than 400,000 values or 50 levels.\n"
+      security_fixes:
+      - In 1.6.0, ``--limit localhost,pve2`` upgraded and rebooted all nodes, and
+        ``--limit pve2`` did nothing and succeeded. A playbook now refuses a limit
+        that it would ignore, and names the variable to use instead.
+      - In 1.6.0, a task could change the wrong cluster and succeed. If Ansible ran
+        on a node, it changed that node's cluster instead of the one in the inventory.
+        A play for a guest from the inventory of community.proxmox changed the guest
+        with the same ID in the cluster of ``pve_nodes``. ``PROXMOX_HOST`` in the
+        shell overruled the node of the play. These tasks now work on the cluster
+        that the play or the inventory names, or refuse.
+      - In 1.6.0, a task with a user, a token or a password worked as root@pam if
+        it ran on a node and had no ``api_host`` there. That included plays for nodes
+        with proxmoxer, if only the shell had the token. Such a task now uses its
+        credential or fails.
+    fragments:
+    - lab-lost-cluster.yml
+    - output-read-once.yml
+    - owed-starts.yml
+    - right-cluster.yml
+    - source-shuts-down.yml
+    - state-left-behind.yml
+    - summary.yml
+    - upgrade-keeps-ha.yml
+    plugins:
+      lookup:
+      - description: Internal \- return the hosts of a play
+        name: play_hosts
+        namespace: null
+    release_date: '2027-01-01'

@@ -42,7 +42,7 @@ SCENES = {
     "upgrade-before-restart": (UPGRADE, "(restarting|rebooting) pve1"),
     "upgrade-restarted": (UPGRADE, "/nodes/pve1/status "),
     "upgrade-verifying": (UPGRADE, "verifying pve1"),
-    "upgrade-ha-ignored": (UPGRADE + " -e stay=100", "verifying pve1"),
+    "frozen-upgrade": (UPGRADE + " -e pinned=auto -e stay=100", "verifying pve1"),
     "upgrade-releasing": (UPGRADE, "ending the maintenance of pve1"),
     "upgrade-settling": (UPGRADE, "checking guests and replication after pve1"),
     "upgrade-canary": (UPGRADE + " -e max_nodes=1", None),
@@ -63,6 +63,7 @@ SCENES = {
 }
 """The arguments of ansible-playbook, and after which writes to the API it is killed (see ``_written``)."""
 CLUSTERS = {
+    "frozen": HERE / "preferred.yml",
     "remote": "two-clusters",
     "auto": CHECKOUT / "docs" / "labs" / "installer.yml",
     **dict.fromkeys(("exported", "offsite", "apply"), HERE / "drifted.yml"),

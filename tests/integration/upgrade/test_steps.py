@@ -437,6 +437,22 @@ def test_a_guest_that_an_earlier_release_took_from_ha_is_given_back(release, sta
     assert (operator_state(lab)["onboot"], records(lab)) == ([], {})
 
 
+@pytest.mark.parametrize("state", ["upgraded", "abandoned"])
+@pytest.mark.parametrize("release", releases_with("frozen-upgrade"))
+def test_settings_of_ha_that_an_earlier_release_turned_off_are_given_back(release, state, tmp_path):
+    def settings():
+        failback = lab.get("/cluster/ha/resources/vm:101").get("failback", 1)
+        return int(failback), int(lab.get("/cluster/options")["crs"].get("ha-rebalance-on-start", 0))
+
+    lab = unpack(release, "frozen-upgrade", tmp_path)
+    lab.advance(60)
+    assert settings() == (0, 0)
+    with scratch(), connected(lab):
+        Job(lab, take_over=True, state=state).succeed()
+    assert settings() == (1, 1)
+    assert (operator_state(lab)["running"], records(lab)) == ([100, 101], {})
+
+
 def test_the_pool_of_an_earlier_release_is_given_up(start):
     lab = start()
     lab.post("/pools", {"poolid": "pve-mobility-upgrade", "comment": "Upgrade 1-2-laptop by ops is in progress."})
