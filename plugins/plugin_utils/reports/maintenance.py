@@ -165,7 +165,7 @@ def write_drain(path: str, result: Mapping[str, Any]) -> None:
     report["answer"] = answer(report, success if good else failure)
     if good and state != "drained" and not (result.get("changed") or facts["moves"]):
         # Without a record of a drain, nothing is known of its guests.
-        report["answer"] = " ".join([f"Nothing was changed for {name}.", *result.get("warnings", ())])
+        report["answer"] = " ".join([f"No guest of {name} was started or migrated.", *result.get("warnings", ())])
     write(path, report, cluster=result["cluster"])
 
 

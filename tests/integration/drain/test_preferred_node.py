@@ -10,7 +10,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blo
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.maintenance_mode import decide_end
 from tests.helpers.client import Lab
 from tests.helpers.drain_case import drain
-from tests.helpers.harness import play, running_lab
+from tests.helpers.harness import play, running_lab, webhook
 
 CLUSTER = {
     "nodes": ["pve1", "pve2", "pve3"],
@@ -87,7 +87,9 @@ def test_the_report_has_the_failure_of_maintenance_mode(tmp_path, state):
             play("pve.mobility.evacuate_node", lab, variables=variables)
         lab.control("POST", "/fault", {"task": "qmigrate", "vmid": 100, "effect": {"fail": "boom"}})
         variables |= {"state": state, "report": str(report)}
-        play("pve.mobility.evacuate_node", lab, variables=variables)
+        with webhook() as (url, told):
+            play("pve.mobility.evacuate_node", lab, variables=variables | {"pve_notify_url": url})
+    assert "boom" in told[0]["text"] and "1 of 1 guests" not in told[0]["text"]
     made = json.loads(report.read_text())
     assert (made["good"], made["totals"]["failed_moves"]) == (False, 1), made["answer"]
     assert "boom" in made["answer"] and "left to HA" not in made["answer"]
@@ -97,7 +99,7 @@ def test_the_report_of_a_return_without_a_drain_claims_nothing(tmp_path):
     report = tmp_path / "report.json"
     with running_lab(CLUSTER) as lab:
         play("pve.mobility.evacuate_node", lab, variables={"node": "pve2", "state": "returned", "report": str(report)})
-    assert json.loads(report.read_text())["answer"].startswith("Nothing was changed for pve2.")
+    assert json.loads(report.read_text())["answer"].startswith("No guest of pve2 was started or migrated.")
 
 
 def test_the_drain_of_a_node_that_died_in_maintenance_mode_is_given_up():

@@ -71,6 +71,14 @@ def test_a_failed_move_leaves_a_private_file_and_a_refusal_leaves_none(tmp_path)
         assert re.search(line, text, re.MULTILINE), f"{line}\n{text}"
 
 
+def test_a_failure_that_the_play_expects_is_not_announced(tmp_path):
+    move = {"pve.mobility.migrate": {"guest": "web", "target": "pve2"}, "failed_when": False}
+    with running_lab(CLUSTER) as lab:
+        said = run_tasks(lab, tmp_path, move)
+    assert len(traces()) == 1
+    assert "Trace of the failure" not in said, said.text
+
+
 def test_vvv_shows_commands_ignored_errors_and_the_choice_of_a_target(tmp_path):
     disk = {"pve.mobility.move_disk": {"guest": "db", "disk": "all", "storage": "shared"}}
     drain = {"pve.mobility.drain": {"node": "pve1"}}
