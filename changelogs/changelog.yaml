@@ -1725,6 +1725,8 @@ releases:
         a migration.
       - rolling_upgrade - the report names a guest that was to stay, and that HA has
         recovered to another node.
+      - rolling_upgrade - the reported downtime of a guest no longer includes the shutdowns
+        of the guests before it.
       - rolling_upgrade, drain - a guest stayed off if its node's shutdown had stopped
         it, or if HA had taken it to another node after the run had shut it down.
       - status - names each guest that an interrupted restart migration has left off.

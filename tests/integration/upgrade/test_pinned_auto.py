@@ -39,6 +39,15 @@ def test_guests_are_off_for_as_long_as_planned_and_end_as_they_were():
     assert done.report["totals"]["outage_s"] == pytest.approx(sum(real.values()), rel=0.1)
 
 
+def test_the_downtime_of_a_guest_begins_with_its_own_shutdown():
+    first = {"disk": "local-lvm:1G", "startup": "order=2", "shutdown": "120s"}
+    last = {"disk": "local-lvm:1G", "startup": "order=1"}
+    lab = start({103: first, 104: last})
+    done = upgrade(lab, stay=[103, 104])
+    reported = {row["vmid"]: row["outage_s"] for node in done.report["nodes"] for row in node["stopped"]}
+    assert reported == pytest.approx(outages(lab), abs=10)
+
+
 @pytest.mark.parametrize(("size", "fate"), [("1G", "restart"), ("32G", "stay")])
 def test_the_shorter_outage_of_a_container_wins(size, fate):
     lab = start({103: {"disk": f"local-lvm:{size}", "type": "ct"}}, SLOW)

@@ -9,8 +9,9 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from ...api.errors import Locked, MobilityError, TaskFailed
-from ...api.task_list import guest_history
+from ...api.errors import ApiError, Locked, MobilityError, TaskFailed
+from ...api.task_list import STOPS, guest_history
+from ...common.ignoring import ignoring
 from ...common.quantity import join_with_and, singular_or_plural
 from ...model.cluster.resources import Guest
 from ...model.guests.start_command import start_command
@@ -114,7 +115,7 @@ def start_guests(run: UpgradeRun, names: Sequence[str], but: Collection[int] = (
         name = due[guest.vmid].node
         if guest.vmid in boots:
             started_at = run.task.records.now() - read_uptime(run.session, guest)
-            outage_s = max(0, started_at - due[guest.vmid].since)
+            outage_s = max(0, started_at - _shut_down_at(run, due[guest.vmid]))
             _note_start(run, name, guest, outage_s, boots.get(guest.vmid))
         elif accepted and guest.vmid in failed:
             text = f"{guest.label} did not start again and stays off (accept_checks={GUESTS_CHECK})."
@@ -124,6 +125,14 @@ def start_guests(run: UpgradeRun, names: Sequence[str], but: Collection[int] = (
     if failed and accepted:
         run.save(stopped=tuple(item for item in run.lease.record.stopped if item.vmid not in failed))
     return "" if accepted else failure
+
+
+def _shut_down_at(run: UpgradeRun, debt: RecordedGuest) -> int:
+    """Return when the shutdown of a guest began. It was recorded before those of the guests that went down first."""
+    with ignoring(ApiError):
+        stops = guest_history(run.session, debt.vmid, debt.node).of_type(*STOPS).since(debt.since)
+        return min((task.start for task in stops), default=debt.since)
+    return debt.since
 
 
 def _note_start(run: UpgradeRun, name: str, guest: Guest, outage_s: int, boot_s: int | None) -> None:
