@@ -39,6 +39,11 @@ def pytest_report_header() -> list[str]:
     return [f"SAMPLE={seed()}"] if seed() else []
 
 
+def pytest_sessionfinish() -> None:
+    """Spare the collections at the exit of pytest and Python, which take seconds after the house rules."""
+    gc.freeze()
+
+
 @pytest.fixture(autouse=True)
 def _own_state_folder(tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch) -> None:
     """Journals and notes of a test reach neither the next one nor the user's home."""

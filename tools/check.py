@@ -223,28 +223,22 @@ def _lint_ansible() -> Iterator[Step]:
 
 
 def _unit() -> Iterator[Step]:
-    # Each worker collects all files that it is given.
+    """Two runs instead of two workers, of which each would collect all tests."""
+    yield replace(_pytest("unit tests", "unit", "-m", "main_path"), beside=60)
     files = [
         str(file.relative_to(CHECKOUT))
         for file in sorted((CHECKOUT / "tests/integration").rglob("test_*.py"))
         if "mark.main_path" in file.read_text(encoding="utf-8")
     ]
-    chosen = ("-m", "main_path", "tests/unit", *files)
-    yield _spread("unit tests, and the main path of each feature", "unit", chosen, workers=2)
+    yield replace(_pytest_of("the main path of each feature", "main_path", "-m", "main_path", *files), beside=60)
 
 
 def _integration() -> Iterator[Step]:
     others = (f"--ignore=tests/{name}" for name in ("acceptance", "lint", "system"))
     chosen = ("-m", "not main_path", *others)
-    # These tests wait for labs as much as they compute.
-    yield _spread("all other tests against the lab, and tiny benchmarks", "integration", chosen, workers=4)
-
-
-def _spread(title: str, name: str, chosen: Sequence[str], *, workers: int) -> Step:
-    """Run tests of the folders that have no step of their own. conftest.py marks and orders them."""
-    spread = ("--numprocesses", str(workers), "--dist", "loadfile", "--no-loadscope-reorder")
-    report = ("--durations", "15", f"--junitxml={REPORTS}/{name}.xml")
-    return Step(title, (sys.executable, "-m", "pytest", "-q", *spread, *report, *chosen), folder=CHECKOUT)
+    # These tests wait for labs as much as they compute. conftest.py marks and orders them.
+    spread = ("--numprocesses", "4", "--dist", "loadfile", "--no-loadscope-reorder", "--durations", "15")
+    yield _pytest_of("all other tests against the lab, and tiny benchmarks", "integration", *spread, *chosen)
 
 
 def _acceptance() -> Iterator[Step]:
@@ -262,8 +256,11 @@ def _real() -> Iterator[Step]:
 
 
 def _pytest(title: str, folder: str, *options: str) -> Step:
-    report = f"--junitxml={REPORTS}/{Path(folder).stem}.xml"
-    command = (sys.executable, "-m", "pytest", "-q", f"tests/{folder}", report, *options)
+    return _pytest_of(title, Path(folder).stem, f"tests/{folder}", *options)
+
+
+def _pytest_of(title: str, report: str, *arguments: str) -> Step:
+    command = (sys.executable, "-m", "pytest", "-q", f"--junitxml={REPORTS}/{report}.xml", *arguments)
     return Step(title, command, folder=CHECKOUT)
 
 
