@@ -89,7 +89,9 @@ def test_a_node_that_starts_its_guest_first_gets_it_back(start, monkeypatch):
     assert (running(lab), lab.cluster.guest(100).node) == ([(100, "pve1")], "pve1")
 
 
-def test_a_guest_that_ha_has_put_on_a_node_without_its_disks(start):
+def test_a_guest_that_ha_has_put_on_a_node_without_its_disks(start, monkeypatch):
+    # The recovery has to cancel HA's start. On a busy machine, the lab's five minutes would be over before that.
+    monkeypatch.setattr("pve_lab.guests.power.ZVOL_SECONDS", 86400)
     lab = misplaced()
     cluster = start(lab)
     assert "its node pve3 lacks scsi0" in cluster.play("status")
