@@ -14,7 +14,7 @@ description:
   - Compares a list of storages and datasets with the cluster. This includes the pools and datasets of every node, their
     health and usage, the storage definitions, and the disks of guests.
   - It finds datasets with several storage IDs, separate IDs per node that should be one, incomplete C(nodes) lists, and
-    disks on storages that are not in the standard.
+    disks on another ID of a standard dataset, or on a storage with C(state=absent). It accepts other storages.
   - It lists what M(pve.mobility.zfs_storage) can repair, and which disks to move with M(pve.mobility.move_disk), after
     checking that they fit.
   - The role C(pve.mobility.zfs_storage) does all of this in order.
@@ -72,14 +72,14 @@ EXAMPLES = r"""
       fast: {pool: nvme/vm, nodes: [pve1, pve2]}
   register: audit
 
-- name: Move the disks that are not on a standard storage
+- name: Move the disks that the standard wants elsewhere
   pve.mobility.move_disk:
     guest: "{{ item.guest }}"
     disk: "{{ item.disk }}"
     storage: "{{ item.storage }}"
     delete: "{{ item.delete }}"
     allow_stop: "{{ item.stop }}"
-  loop: "{{ audit.plan.moves }}"
+  loop: "{{ audit.required.moves }}"
 """
 
 RETURN = r"""
@@ -140,13 +140,26 @@ plan:
     - Moves that bring every disk to a standard storage, one for each disk, and their C(bytes) together. In a move,
       C(bytes) are those to copy, if known, and 0 if only the storage ID changes. C(stop) means that the running guest
       must be stopped for it. C(delete) is always V(true), for M(pve.mobility.move_disk).
+    - C(unlisted) means that the standard names neither the disk's storage nor its dataset, so the disk may stay.
   returned: success
   type: dict
   sample:
     bytes: 21474836480
     moves:
       [{guest: 104, name: billing-db, node: pve1, disk: scsi0, from_storage: tank-pve1, storage: tank, size:
-      34359738368, bytes: 21474836480, stop: false, delete: true}]
+      34359738368, bytes: 21474836480, stop: false, delete: true, unlisted: false}]
+required:
+  description: RV(plan) without the moves that are C(unlisted).
+  returned: success
+  type: dict
+  version_added: 1.8.0
+  sample: {bytes: 0, moves: []}
+unlisted:
+  description: The C(storages) that those moves would empty, and C(findings) about disks that could not leave.
+  returned: success
+  type: dict
+  version_added: 1.8.0
+  sample: {storages: [local-zfs], findings: []}
 by_guest:
   description: The moves of RV(plan), joined into one call of M(pve.mobility.move_disk) for each guest and target.
   returned: success
@@ -164,7 +177,7 @@ failure:
 from typing import Any
 
 from ..module_utils.argument_spec import spec
-from ..module_utils.execution.storage.zfs_standard import parse_standards
+from ..module_utils.execution.storage.zfs_standard import absent_storages, parse_standards
 from ..module_utils.execution.storage.zfs_standard import run as hold
 from ..module_utils.surface import Call, main, read_only_module
 
@@ -184,7 +197,10 @@ def work(call: Call) -> dict[str, Any]:
     wishes = parse_standards(params["storages"])
     creating = params["dataset_properties"] if params["assume_created"] else None
     facts = params["node_facts"]
-    return hold(call.session, wishes, facts, params["capacity_warn"], params["recent"], creating=creating)
+    absent = absent_storages(params["storages"], "storages")
+    return hold(
+        call.session, wishes, facts, params["capacity_warn"], params["recent"], creating=creating, absent=absent
+    )
 
 
 if __name__ == "__main__":

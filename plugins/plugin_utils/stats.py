@@ -9,7 +9,16 @@ from typing import Any
 
 STATS = "pve_mobility"
 _HELPERS = frozenset(
-    {"cluster_info", "cluster_ready", "drain_hooks", "node_identity_info", "node_packages", "role_turn", "variables"}
+    {
+        "cluster_info",
+        "cluster_ready",
+        "drain_hooks",
+        "node_identity_info",
+        "node_packages",
+        "role_output",
+        "role_turn",
+        "variables",
+    }
 )
 # Text is taken only by name, because a result may hold the secret of a new token.
 _TEXTS = frozenset({"answer", "counts", "node", "report", "source", "state", "storage", "summary", "target", "title"})

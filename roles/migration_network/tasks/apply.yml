@@ -44,12 +44,12 @@
 - name: Measure the speed of SSH
   ansible.builtin.include_tasks: measure.yml
   when:
-    - migration_network_measure
+    - migration_network_measure | bool
     - migration_network_hosts | length > 1
 
 - name: Show the results
-  ansible.builtin.debug:
-    msg: "{{ lookup('ansible.builtin.template', 'report.txt.j2').splitlines() }}"
+  pve.mobility.role_output:
+    text: "{{ lookup('ansible.builtin.template', 'report.txt.j2') }}"
 
 - name: Make sure that the networks can be used
   ansible.builtin.assert:
@@ -63,7 +63,7 @@
 
 - name: Make sure that unencrypted migrations are safe
   ansible.builtin.assert:
-    that: migration_network_isolated
+    that: migration_network_isolated | bool
     fail_msg: >-
       insecure sends the memory and the disks of guests unencrypted through {{ migration_network_network }}: set
       migration_network_isolated to true if no one else has access to this network, or leave the type secure. Measured so far -
@@ -83,8 +83,8 @@
   register: migration_network_set
 
 - name: Show the changes
-  ansible.builtin.debug:
-    msg:
-      - "datacenter.cfg before: {{ migration_network_set.diff.before.splitlines() | join('; ') or 'no such settings' }}"
-      - "datacenter.cfg after:  {{ migration_network_set.diff.after.splitlines() | join('; ') }}"
+  pve.mobility.role_output:
+    text: |
+      datacenter.cfg before: {{ migration_network_set.diff.before.splitlines() | join('; ') or 'no such settings' }}
+      datacenter.cfg after:  {{ migration_network_set.diff.after.splitlines() | join('; ') }}
   when: migration_network_set.diff.before != migration_network_set.diff.after

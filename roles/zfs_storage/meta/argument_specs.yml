@@ -7,8 +7,8 @@ argument_specs:
     version_added: 1.0.0
     author: pve.mobility contributors (@pve-mobility)
     description:
-      - Checks that each storage of the standard uses the same dataset on every node, that pools are healthy and not
-        full, and that all guest disks are on these storages. It repairs what is safe, and lists which disks to move.
+      - Checks that each storage of the standard uses the same dataset on every node, and that pools are healthy and not
+        full. It repairs what is safe, and lists which disks to move.
       - It never takes a storage from a guest. It only moves disks and removes storage IDs with O(zfs_storage_move_disks).
       - Set the connection in the environment, in variables such as C(pve_api_host), or in C(module_defaults) for
         the group C(pve.mobility.api).
@@ -33,9 +33,11 @@ argument_specs:
         default: true
       zfs_storage_move_disks:
         description:
-          - Whether to finish the job, which includes the repair of definitions. Disks and snapshots on another ID of a
-            standard dataset get the standard ID, and the other ID is removed. Disks on other ZFS storages are copied,
-            and their sources deleted.
+          - Whether to move disks to the standard storages, which includes the repair of definitions. Disks and snapshots
+            on another ID of a standard dataset get the standard ID, and the other ID is removed. Disks on a storage with
+            C(state=absent) are copied, and their sources deleted.
+          - Disks on ZFS storages that the standard does not name are copied and deleted too. That is deprecated, and
+            ends with version 2.0.0.
         type: bool
         default: false
         version_added: 1.4.0

@@ -74,14 +74,14 @@
   loop_control:
     label: "{{ item.storage }}"
   register: zfs_storage_repaired
-  when: zfs_storage_repair and not zfs_storage_move_disks
+  when: zfs_storage_repair | bool and not zfs_storage_move_disks | bool
 
 - name: Define the storages, and move the disks to them
   ansible.builtin.include_tasks: move.yml
   vars:
     zfs_storage_facts: *facts
     zfs_storage_accepted: *accept
-  when: zfs_storage_move_disks
+  when: zfs_storage_move_disks | bool
 
 - name: Check what is left
   pve.mobility.zfs_storage_info:
@@ -91,7 +91,7 @@
     recent: "{{ zfs_storage_recent }}"
   register: zfs_storage_left
   when:
-    - zfs_storage_repaired is changed or zfs_storage_move_disks or zfs_storage_found.commands | length > 0
+    - zfs_storage_repaired is changed or zfs_storage_move_disks | bool or zfs_storage_found.commands | length > 0
     - not ansible_check_mode
 
 - name: Set the result
@@ -100,7 +100,7 @@
 
 - name: Write the plan of what has to be moved
   ansible.builtin.copy:
-    content: "{{ zfs_storage_result.plan | to_nice_json(sort_keys=true) }}\n"
+    content: "{{ zfs_storage_to_move | to_nice_json(sort_keys=true) }}\n"
     dest: "{{ zfs_storage_plan | expanduser | realpath }}"
     mode: "0644"
   delegate_to: localhost
@@ -110,8 +110,8 @@
   when: zfs_storage_plan | length > 0
 
 - name: Show what is left
-  ansible.builtin.debug:
-    msg: "{{ lookup('ansible.builtin.template', 'report.txt.j2').splitlines() }}"
+  pve.mobility.role_output:
+    text: "{{ lookup('ansible.builtin.template', 'report.txt.j2') }}"
 
 - name: Make sure that the cluster meets the standard
   ansible.builtin.assert:
@@ -121,8 +121,8 @@
       All findings and their remedies are shown above.
     quiet: true
   vars:
-    zfs_storage_bad: "{{ zfs_storage_result.findings | pve.mobility.failing(zfs_storage_fail_on, zfs_storage_accept + zfs_storage_repairable) }}"
+    zfs_storage_bad: "{{ zfs_storage_findings | pve.mobility.failing(zfs_storage_fail_on, zfs_storage_accept + zfs_storage_repairable) }}"
     # With --check, what the role repairs is still there.
     zfs_storage_repairable: "{{ (zfs_storage_definitions + zfs_storage_ids) if ansible_check_mode else [] }}"
-    zfs_storage_definitions: "{{ ['storage-drift', 'storage-undefined'] if zfs_storage_repair or zfs_storage_move_disks else [] }}"
-    zfs_storage_ids: "{{ ['storage-twice', 'storage-per-node', 'disks-not-standard'] if zfs_storage_move_disks else [] }}"
+    zfs_storage_definitions: "{{ ['storage-drift', 'storage-undefined'] if zfs_storage_repair | bool or zfs_storage_move_disks | bool else [] }}"
+    zfs_storage_ids: "{{ ['storage-twice', 'storage-per-node', 'disks-not-standard'] if zfs_storage_move_disks | bool else [] }}"

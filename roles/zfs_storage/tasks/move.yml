@@ -3,12 +3,21 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
 # Storage IDs change as in the playbook apply. What is then left on other datasets is copied.
+- name: Warn of storages that are emptied although the standard does not name them
+  pve.mobility.role_output:
+    text: >-
+      zfs_storage_move_disks empties {{ zfs_storage_found.unlisted.storages | join(', ') }}, which zfs_storage_standard
+      does not name. To keep the disks on a storage, add it to the standard. To empty and remove it, list it there
+      with state: absent and move_to.
+    deprecation: true
+  when: zfs_storage_found.unlisted.storages != []
+
 - name: Give each dataset its one storage ID
   pve.mobility.apply:
     wanted:
       zfs_storage_standard: "{{ zfs_storage_standard }}"
       zfs_storage_accept: "{{ zfs_storage_accepted }}"
-    allow: "{{ ['moves', 'removals'] + (['stops'] if zfs_storage_allow_stop else []) }}"
+    allow: "{{ ['moves', 'removals'] + (['stops'] if zfs_storage_allow_stop | bool else []) }}"
     timeout: "0"
   register: zfs_storage_applied
   # Steps that were not allowed are named below, with the variable of this role.
@@ -39,7 +48,7 @@
 
 - name: Make sure that guests may be shut down for that
   ansible.builtin.assert:
-    that: zfs_storage_allow_stop or zfs_storage_stopping | length == 0
+    that: zfs_storage_allow_stop | bool or zfs_storage_stopping | length == 0
     fail_msg: >-
       To move their disks, these guests have to be shut down and started again: {{ zfs_storage_stopping | join(', ') }}.
       To allow that, set zfs_storage_allow_stop: true.
@@ -63,7 +72,7 @@
   when: not ansible_check_mode
 
 - name: Say that disks would move
-  ansible.builtin.debug:
-    msg: "{{ zfs_storage_elsewhere.summary }}"
+  pve.mobility.role_output:
+    text: "Disks of these guests would move: {{ zfs_storage_elsewhere.by_guest | map(attribute='guest') | unique | join(', ') }}"
   changed_when: true
   when: ansible_check_mode and zfs_storage_elsewhere.by_guest | length > 0

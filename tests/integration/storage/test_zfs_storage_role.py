@@ -50,3 +50,28 @@ def test_the_documented_features_are_enough_for_a_replicated_guest_with_snapshot
     features = ["standards", "move_disk", "stop", "replication"]
     succeeds(lab, "apply", wanted=wanted, allow=["moves", "removals", "stops"], features=features)
     assert [row["storage"] for row in lab.get("/storage")] == ["tank"]
+
+
+def test_only_a_storage_that_is_named_as_absent_is_emptied_without_a_deprecation(tmp_path):
+    file = tmp_path / "fix.yml"
+    file.write_text(json.dumps([{"hosts": "localhost", "gather_facts": False, "roles": ["pve.mobility.zfs_storage"]}]))
+    storages = {"tank": ZFS | {"pool": "tank"}, "local-zfs": ZFS | {"pool": "rpool/data"}}
+    standard = {"tank": {"pool": "tank"}}
+
+    def run(*arguments):
+        variables = {"zfs_storage_standard": standard, "zfs_storage_fail_on": "warn"}
+        done = play(file, lab, *arguments, variables=variables, environment={"ANSIBLE_DEPRECATION_WARNINGS": "1"})
+        assert done.code == 0, done.text
+        return done.text
+
+    with running_lab(
+        CLUSTER | {"storages": storages, "guests": {101: {"node": "pve2", "disk": "local-zfs:1G"}}}
+    ) as lab:
+        accepted = run("-e", "zfs_storage_move_disks=false")
+        assert "The ZFS storages match the standard" in accepted.splitlines()
+        assert "local-zfs" not in accepted
+        warning = "[DEPRECATION WARNING]: zfs_storage_move_disks empties local-zfs"
+        assert warning in run("--check", "-e", "zfs_storage_move_disks=true")
+        standard["local-zfs"] = {"state": "absent", "move_to": "tank"}
+        assert warning not in run("-e", "zfs_storage_move_disks=true")
+        assert lab.api("/nodes/pve2/qemu/101/config")["scsi0"].startswith("tank:")

@@ -45,9 +45,9 @@ def standard(found: dict[str, Any] | None, *nodes: StorageOnNode, **wanted: Any)
     return Standard(item, found, nodes or tuple(on(name) for name in NAMES))
 
 
-def stray(name: str, pool: str, *nodes: str) -> Stray:
+def stray(name: str, pool: str, *nodes: str, absent: bool = True, move_to: str = "") -> Stray:
     states = tuple(on(node, node in nodes) for node in NAMES)
-    return Stray(Storage(name, "zfspool", frozenset({"images"}), tuple(nodes), where=pool), states)
+    return Stray(Storage(name, "zfspool", frozenset({"images"}), tuple(nodes), where=pool), states, absent, move_to)
 
 
 def ids(result: Audit) -> list[tuple[str, str, str | None]]:
@@ -197,6 +197,24 @@ def test_disks_on_other_storages_are_planned() -> None:
     assert result.findings[0].evidence["bytes"] == 12 * GIB
 
 
+def test_a_storage_that_the_standard_does_not_name_may_keep_its_disks() -> None:
+    disks = [DiskOn(WEB, f"scsi{number}", "local-zfs", 60 * GIB, 60 * GIB) for number in range(2)]
+    result = audit_zfs_storages([standard(row())], [stray("local-zfs", "rpool/data", "pve1", absent=False)], disks)
+    assert (result.findings, result.required_moves, result.unlisted_sources) == ([], [], ["local-zfs"])
+    assert [item.id for item in result.unlisted_findings] == ["disk-no-space"]
+
+
+def test_advice_to_change_an_id_names_the_storage_that_would_be_emptied_too() -> None:
+    strays = [stray("local-zfs", "rpool/data", "pve1", absent=False), stray("old", "tank/vm", "pve1", absent=False)]
+    disks = [DiskOn(WEB, "scsi0", "local-zfs", GIB, GIB), DiskOn(WEB, "scsi1", "old", GIB, GIB)]
+    result = audit_zfs_storages([standard(row())], strays, disks)
+    assert [move["disk"] for move in result.required_moves] == ["scsi1"]
+    assert [item.id for item in result.findings if "local-zfs" in item.remedy] == [
+        "storage-twice",
+        "disks-not-standard",
+    ]
+
+
 def test_the_standard_storage_on_the_same_dataset_is_preferred() -> None:
     fast, tank = parse_standards({"fast": {"pool": "tank/fast"}, "tank": {"pool": "tank/vm"}})
     everywhere = tuple(on(name) for name in NAMES)
@@ -204,6 +222,9 @@ def test_the_standard_storage_on_the_same_dataset_is_preferred() -> None:
     disk = DiskOn(WEB, "scsi0", "old", GIB, GIB)
     assert audit_zfs_storages(both, [stray("old", "tank/vm", "pve1")], [disk]).moves[0]["storage"] == "tank"
     assert audit_zfs_storages(both, [stray("old", "tank/fast", "pve1")], [disk]).moves[0]["storage"] == "fast"
+    assert (
+        audit_zfs_storages(both, [stray("old", "other", "pve1", move_to="tank")], [disk]).moves[0]["storage"] == "tank"
+    )
 
 
 def test_to_another_id_of_the_dataset_nothing_is_copied_and_nothing_holds_the_disk_back() -> None:

@@ -103,13 +103,16 @@ def run(
     recent: int = 0,
     *,
     creating: Mapping[str, Any] | None = None,
+    absent: Mapping[str, str] | None = None,
 ) -> dict[str, Any]:
     """Audit the ZFS storages against the wanted definitions, and return the module's result.
 
     :param facts: results of ``zfs_info`` by node, which know how much of a volume is really used.
     :param creating: the properties of new datasets, if the caller will create the missing ones on the nodes of
         ``facts``. These then count as created, and the result has the ``commands`` for them.
+    :param absent: the result of :func:`absent_storages`.
     """
+    absent = absent or {}
     facts = facts or {}
     session = newest_host(session).session
     rights = read_rights(session)
@@ -135,7 +138,12 @@ def run(
         standards = _pair_with_actual(wishes, rows, answers)
         others = sorted(rows.keys() - {item.id for item in wishes})
         strays = [
-            Stray(item, storage_on_nodes(answers, item.id, str(item.where)))
+            Stray(
+                item,
+                storage_on_nodes(answers, item.id, str(item.where)),
+                absent=item.id in absent,
+                move_to=absent.get(item.id, ""),
+            )
             for item in (parse_storage(rows[name]) for name in others)
             if item.type == ZFS
         ]
@@ -304,7 +312,7 @@ def _result(found: Audit, held: Sequence[Standard], strays: Sequence[Stray]) -> 
         found.findings,
         key=lambda item: (item.severity.rank, item.id, item.storage or "", natural_sort_key(item.node or "")),
     )
-    total = sum(move["bytes"] for move in found.moves)
+    total = sum(move["bytes"] for move in found.required_moves)
     blocks = sum(item.severity is Severity.BLOCK for item in ranked)
     warns = sum(item.severity is Severity.WARN for item in ranked)
     parts = [
@@ -313,8 +321,8 @@ def _result(found: Audit, held: Sequence[Standard], strays: Sequence[Stray]) -> 
     summary = f"{format_count(len(held), 'ZFS storage')}: {', '.join(parts)}"
     if found.repairs:
         summary += f", {format_count(len(found.repairs), 'definition')} to repair"
-    if found.moves:
-        summary += f", {format_count(len(found.moves), 'disk')} to move"
+    if found.required_moves:
+        summary += f", {format_count(len(found.required_moves), 'disk')} to move"
         summary += f" ({total / 2**30:.1f} GiB)" if total else ", nothing to copy"
     return {
         "changed": False,
@@ -340,6 +348,11 @@ def _result(found: Audit, held: Sequence[Standard], strays: Sequence[Stray]) -> 
         "findings": [item.as_dict() for item in ranked],
         "repairs": found.repairs,
         "create": found.create,
-        "plan": {"moves": found.moves, "bytes": total},
+        "plan": {"moves": found.moves, "bytes": sum(move["bytes"] for move in found.moves)},
+        "required": {"moves": found.required_moves, "bytes": total},
+        "unlisted": {
+            "storages": found.unlisted_sources,
+            "findings": [item.as_dict() for item in found.unlisted_findings],
+        },
         "by_guest": moves_by_guest(found.moves),
     }

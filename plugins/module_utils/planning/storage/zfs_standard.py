@@ -14,7 +14,7 @@ from typing import Any
 from ...checks.finding import Finding, Severity, block, warn
 from ...common.codec import serialize
 from ...common.propstring import natural_sort_key, parse_list
-from ...common.quantity import format_count
+from ...common.quantity import format_count, join_with_and
 from ...model.cluster.resources import Guest
 from ...model.storage.storages import DISK_CONTENT, DISKS, Storage, accepted_disk_content
 from ...model.storage.zfs_storage import (
@@ -63,10 +63,16 @@ class Standard:
 
 @dataclass(frozen=True, slots=True)
 class Stray:
-    """A ZFS storage that is not in the standard, and its state on every node."""
+    """A ZFS storage that is not in the standard, and its state on every node.
+
+    :ivar absent: whether the standard names it with ``state: absent``.
+    :ivar move_to: the storage that the standard then names for its disks; empty if none.
+    """
 
     storage: Storage
     nodes: tuple[StorageOnNode, ...]
+    absent: bool = False
+    move_to: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,13 +100,25 @@ class Audit:
 
     :ivar repairs: options for ``zfs_storage``.
     :ivar create: missing datasets with their node.
-    :ivar moves: disks for ``move_disk``, with the ``bytes`` to copy: 0 to another ID of the same dataset.
+    :ivar moves: disks for ``move_disk``, with the ``bytes`` to copy: 0 to another ID of the same dataset. The
+        standard does not ask for those that are ``unlisted``: it names neither their storage nor its dataset.
+    :ivar unlisted_findings: why other disks on such storages could not move.
     """
 
     findings: list[Finding] = field(default_factory=list)
     repairs: list[dict[str, Any]] = field(default_factory=list)
     create: list[dict[str, str]] = field(default_factory=list)
     moves: list[dict[str, Any]] = field(default_factory=list)
+    unlisted_findings: list[Finding] = field(default_factory=list)
+
+    @property
+    def required_moves(self) -> list[dict[str, Any]]:
+        return [move for move in self.moves if not move["unlisted"]]
+
+    @property
+    def unlisted_sources(self) -> list[str]:
+        """The storages that ``zfs_storage_move_disks`` would empty, although the standard does not name them."""
+        return sorted({move["from_storage"] for move in self.moves if move["unlisted"]})
 
 
 def audit_zfs_storages(
@@ -119,10 +137,20 @@ def audit_zfs_storages(
             possible.append(standard)
             found = [*_check_nodes(standard, capacity), *found]
         result.findings += [replace(item, storage=standard.wanted.id) for item in found]
-    result.findings += _check_duplicate_ids(standards, strays)
+    datasets = {item.dataset for item in standards}
+    unlisted = {item.storage.id for item in strays if not item.absent and item.storage.where not in datasets}
+    _plan_disk_moves(result, possible, strays, disks, unlisted)
+    result.findings += _check_duplicate_ids(standards, strays, _caution(result))
     result.findings += _check_per_node_ids(strays)
-    _plan_disk_moves(result, possible, strays, disks)
+    result.findings += _report_required_moves(result)
     return result
+
+
+def _caution(result: Audit) -> str:
+    """Return what must follow any advice to set ``zfs_storage_move_disks``."""
+    if not result.unlisted_sources:
+        return ""
+    return f"; first add {join_with_and(result.unlisted_sources)} to the standard, or the disks there are moved too"
 
 
 def _with_content(standard: Standard) -> Standard:
@@ -259,7 +287,7 @@ def _repair_options(standard: Standard, change: StorageChange) -> dict[str, Any]
 # ---------------------------------------------------------------- several storages
 
 
-def _check_duplicate_ids(standards: Sequence[Standard], strays: Sequence[Stray]) -> Iterator[Finding]:
+def _check_duplicate_ids(standards: Sequence[Standard], strays: Sequence[Stray], caution: str) -> Iterator[Finding]:
     """Report datasets that have several IDs, on one node or on different ones."""
     defined = [(str(item.row.get("pool")), item.wanted.id, item.nodes) for item in standards if item.row is not None]
     defined += [(str(item.storage.where), item.storage.id, item.nodes) for item in strays]
@@ -272,7 +300,7 @@ def _check_duplicate_ids(standards: Sequence[Standard], strays: Sequence[Stray])
             yield warn(
                 "storage-twice",
                 f"{dataset} is known as {' and '.join(names)} on {', '.join(shared)}",
-                f"keep one ID, which copies nothing: {_BY_THE_ROLE}",
+                f"keep one ID, which copies nothing: {_BY_THE_ROLE}{caution}",
                 storage=names[0],
                 dataset=dataset,
                 storages=names,
@@ -283,7 +311,7 @@ def _check_duplicate_ids(standards: Sequence[Standard], strays: Sequence[Stray])
                 "storage-per-node",
                 f"{dataset} has a different ID on each node: {', '.join(names)}; replication and plain"
                 " migrations between them are impossible",
-                f"use one ID on all of them: {_BY_THE_ROLE}",
+                f"use one ID on all of them: {_BY_THE_ROLE}{caution}",
                 storage=names[0],
                 dataset=dataset,
                 storages=names,
@@ -317,22 +345,26 @@ def _check_per_node_ids(strays: Sequence[Stray]) -> Iterator[Finding]:
 
 
 def _plan_disk_moves(
-    result: Audit, standards: Sequence[Standard], strays: Sequence[Stray], disks: Iterable[DiskOn]
+    result: Audit, standards: Sequence[Standard], strays: Sequence[Stray], disks: Iterable[DiskOn], unlisted: set[str]
 ) -> None:
     """Add a move to a standard storage to ``result`` for each disk, or a finding if it cannot move."""
     where = {stray.storage.id: str(stray.storage.where) for stray in strays}
+    move_to = {stray.storage.id: stray.move_to for stray in strays}
     room = {
         (item.wanted.id, node.node): node.avail if node.active else node.pool_size - node.pool_alloc
         for item in standards
         for node in item.working
     }
-    for disk in sorted(disks, key=lambda item: (item.guest.vmid, item.disk)):
+    # The disks that have to move get the free space first.
+    for disk in sorted(disks, key=lambda item: (item.storage in unlisted, item.guest.vmid, item.disk)):
         guest, dataset = disk.guest, where.get(disk.storage, "")
-        target = _target_storage(standards, disk, dataset)
+        findings = result.unlisted_findings if disk.storage in unlisted else result.findings
+        named = [item for item in standards if item.wanted.id == move_to.get(disk.storage)]
+        target = _target_storage(named or standards, disk, dataset)
         same = target is not None and target.dataset == dataset
         if target is None or (disk.stays and not same):
             why = disk.stays or f"no standard storage works on {guest.node}"
-            result.findings.append(
+            findings.append(
                 warn(
                     "disk-not-standard",
                     f"{disk.disk} of {guest.label} is on {disk.storage}, and {why}",
@@ -348,7 +380,7 @@ def _plan_disk_moves(
         copied = 0 if same else disk.bytes
         left = room[storage, guest.node] - copied
         if left < 0:
-            result.findings.append(
+            findings.append(
                 warn(
                     "disk-no-space",
                     f"{disk.disk} of {guest.label} does not fit on {storage} of {guest.node} after the moves"
@@ -374,22 +406,26 @@ def _plan_disk_moves(
                 "bytes": copied,
                 "stop": guest.running and (guest.type == "lxc" or same or disk.only_offline),
                 "delete": True,
+                "unlisted": disk.storage in unlisted,
             }
         )
-    if result.moves:
-        sources = sorted({move["from_storage"] for move in result.moves})
-        disk_count = format_count(len(result.moves), "disk")
-        guest_count = format_count(len({move["guest"] for move in result.moves}), "guest")
-        result.findings.append(
-            warn(
-                "disks-not-standard",
-                f"{disk_count} of {guest_count} must leave storages that are not in the standard: {', '.join(sources)}",
-                "let the role zfs_storage move them, with zfs_storage_move_disks: true",
-                storages=sources,
-                disks=len(result.moves),
-                bytes=sum(move["bytes"] for move in result.moves),
-            )
-        )
+
+
+def _report_required_moves(result: Audit) -> Iterator[Finding]:
+    moves = result.required_moves
+    if not moves:
+        return
+    sources = sorted({move["from_storage"] for move in moves})
+    disk_count = format_count(len(moves), "disk")
+    guest_count = format_count(len({move["guest"] for move in moves}), "guest")
+    yield warn(
+        "disks-not-standard",
+        f"{disk_count} of {guest_count} must leave storages that are not in the standard: {', '.join(sources)}",
+        f"let the role zfs_storage move them, with zfs_storage_move_disks: true{_caution(result)}",
+        storages=sources,
+        disks=len(moves),
+        bytes=sum(move["bytes"] for move in moves),
+    )
 
 
 def _target_storage(standards: Sequence[Standard], disk: DiskOn, dataset: str) -> Standard | None:
