@@ -32,6 +32,7 @@ from ..move.handle import MoveHandle
 from .ha_rounds import EARLY, HaRounds
 from .second_attempts import SecondAttempts
 from .state import RunState
+from .trial import held_by_first_restart
 from .view import ClusterView
 
 HA_WORKERS = 4
@@ -158,10 +159,11 @@ class MoveQueue:
         :param going: the running moves, by move ID.
         :param tried: the IDs of the moves that are not to be chosen again.
         """
+        passed_over = held_by_first_restart(self.state).union(tried)
         waiting = [
             entry
             for entry in self._waiting_in_order(going)
-            if entry.move.id not in tried and entry.not_before <= now and self._predecessors_ended(entry)
+            if entry.move.id not in passed_over and entry.not_before <= now and self._predecessors_ended(entry)
         ]
         if not waiting:
             return None

@@ -64,7 +64,7 @@ from .move_queue import MoveQueue
 from .other_runs import OtherRuns
 from .replicas import ReplicaUpdates
 from .state import RunState
-from .trial import QemuTrial, TriedQemu
+from .trial import QemuTrial, TriedQemu, off_after_restart
 from .view import ClusterView
 
 REST = 10.0
@@ -511,12 +511,16 @@ class StepMoves:
             if not trial.harm:
                 self.trial.note_passed(trial)
         closed, ended = self.casualties.closed, self.casualties.end_of_live_moves
+        is_new_restart = entry.move.mode is Mode.RESTART and not entry.asked and not entry.started
         if self.casualties.gives_up and not entry.asked:
             self._give_up(entry, next(iter(entry.failed.values()), f"{guest.label} was not tried: {GIVEN_UP}."))
         elif ended and guest.type == "qemu" and guest.running and shows_no_move(guest):
             message = f"{guest.label} is not migrated: {ended.with_remedy}."
             entry.error = Blocked(message, findings=[ended.as_dict()])
             self._give_up(entry, message)
+        elif is_new_restart and (off := off_after_restart(self.state, self.view)):
+            why = f"{guest.label} is not shut down while {off.move.label} is off after its restart migration"
+            self._postpone(entry, why, HA_OVERDUE_S)
         elif targets[0] in closed:
             refusal = Blocked(f"{guest.label} is not sent to {targets[0]}: {closed[targets[0]]}.")
             self._handle_failure(entry, refusal, targets[:1])
