@@ -33,8 +33,6 @@ notes:
   - Only with C(Sys.Modify) on C(/nodes/{node}) can it cancel a migration of the HA manager that hangs.
   - The checks before a migration are those of M(pve.mobility.preflight) with the default thresholds. Checks that need
     data the user may not read are skipped. The finding C(not-judged) lists the missing privileges.
-  - If the guest is already there, this costs one API request, or two while the HA manager is migrating it. A migration
-    costs about thirty, or at most seven with O(preflight=skip), plus those for its progress.
 extends_documentation_fragment:
   - pve.mobility.api
   - pve.mobility.attributes
@@ -48,8 +46,9 @@ options:
       - ID (VMID) of the guest, or its name if that is unique in the cluster.
       - V(100-105), V(web*), V(tags=web) and V(all) select several.
         See R(Input, ansible_collections.pve.mobility.docsite.input).
-      - With a list or a selector, RV(guests) has the result for each. Only three equal failures stop the others, and a
-        guest whose migration has failed is tried on the next node in O(target).
+      - With a list or a selector, RV(guests) has the result for each. A guest whose migration has failed is tried on
+        the next node in O(target). After three have failed with the same error, no further migration starts.
+      - The first restart migration goes alone. While a guest is off after a failed one, no other is shut down.
     type: list
     aliases: [guests]
     elements: str
@@ -322,17 +321,12 @@ failure:
       sample: ["TASK ERROR: migration aborted"]
 """
 
-from functools import partial
 from typing import Any
 
-from ..module_utils.api.errors import Invalid
 from ..module_utils.argument_spec import FINDINGS, spec
-from ..module_utils.execution.executor.batch import migrate_all, migrate_one
-from ..module_utils.execution.locate import read_resources
+from ..module_utils.execution.executor.migrate import choose_guests, migrate
 from ..module_utils.execution.move.policy import WHOLE, parse_move_policy
 from ..module_utils.execution.move.request import from_options
-from ..module_utils.execution.power.noted import await_noted_shutdowns, with_noted_starts
-from ..module_utils.inputs.guests import select_guests, single_guests
 from ..module_utils.old_calls.handles import await_move
 from ..module_utils.old_calls.short_calls import FOLLOW
 from ..module_utils.surface import Call, main
@@ -358,23 +352,9 @@ def work(call: Call) -> dict[str, Any]:
     if call.params.get("follow"):
         return await_move(call)
     policy = parse_move_policy(call.params, parallel_in_all=True)
-    typed = call.params["guest"]
-    guests = singles = single_guests(typed, "guest")
-    if guests is None:
-        guests = [str(guest.vmid) for guest in select_guests(typed, read_resources(call.session).guests, "guest")]
-    request = from_options({**call.params, "guest": "".join(guests[:1])}, call.session.connection)
-    if len(guests) > 1 or singles is None:
-        move = partial(migrate_all, call.session, request, call.report, guests, policy, call.check)
-    elif request.trim and not call.params["wait"]:
-        raise Invalid("trim needs the end of the migration, so it does not work with wait: false. Omit one of them.")
-    else:
-        wait = call.params["wait"]
-        move = partial(migrate_one, call.session, request, call.report, check=call.check, wait=wait, policy=policy)
-    if call.check:
-        return move()
-    if request.mode == "restart":
-        await_noted_shutdowns(call.session, guests)
-    return with_noted_starts(call.session, move)
+    request = from_options(call.params, call.session.connection)
+    guests = choose_guests(call.session, call.params["guest"])
+    return migrate(call.session, guests, request, policy, call.report, check=call.check, wait=call.params["wait"])
 
 
 if __name__ == "__main__":

@@ -266,9 +266,8 @@ SPEC = spec(
 
 @short_calls("disks")
 def work(call: Call) -> dict[str, Any]:
-    params = call.params
-    request = from_options(params)
-    return move_disk(call.session, request, call.report, check=call.check, wait=params["wait"])
+    request = from_options(call.params)
+    return move_disk(call.session, request, call.report, check=call.check, wait=call.params["wait"])
 
 
 if __name__ == "__main__":

@@ -296,7 +296,8 @@ SPEC = spec(
 
 @short_calls("replication")
 def work(call: Call) -> dict[str, Any]:
-    return replicate(call.session, from_options(call.params), call.report, call.check)
+    request = from_options(call.params)
+    return replicate(call.session, request, call.report, check=call.check)
 
 
 if __name__ == "__main__":

@@ -44,7 +44,7 @@ def own_folder() -> Iterator[None]:
 @pytest.fixture
 def crashing(monkeypatch: pytest.MonkeyPatch) -> Lab:
     """Return a lab on which ``migrate`` has an internal error."""
-    monkeypatch.setattr(migrate, "migrate_one", Mock(side_effect=KeyError("planted")))
+    monkeypatch.setattr(migrate, "migrate", Mock(side_effect=KeyError("planted")))
     return Lab.from_dict(cluster())
 
 

@@ -12,7 +12,7 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Lost, TaskFailed
 from ansible_collections.pve.mobility.plugins.module_utils.execution.executor.batch import migrate_one
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.attach import attach
-from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import from_options
+from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import MoveRequest
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from pve_lab.control import Control
 from pve_lab.sim.engine import Sim
@@ -55,7 +55,7 @@ def die(lab: Lab, action: str, node: str = "pve3", after: float = 10.0) -> None:
 
 def move(lab: Lab, wait: bool = True) -> dict[str, Any]:
     session = LabSession(lab)
-    request = from_options({"guest": 120, "target": ["pve3"], "timeout": 3600}, session.connection)
+    request = MoveRequest("120", ("pve3",), timeout=3600)
     with reading(session):
         return migrate_one(session, request, wait=wait)
 

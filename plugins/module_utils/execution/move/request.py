@@ -160,7 +160,7 @@ _DEFAULTS = MoveRequest(guest="", targets=())
 
 
 def from_options(options: Mapping[str, Any], connection: Connection) -> MoveRequest:
-    """Validate the options of ``migrate``, and return them as a request.
+    """Validate the options of ``migrate``, and return them as a request that names no guest yet.
 
     :raises Invalid: an option has an invalid value.
     :raises Unsupported: this login may not use one of the options.
@@ -180,7 +180,7 @@ def from_options(options: Mapping[str, Any], connection: Connection) -> MoveRequ
     return build_request(
         MoveRequest,
         options,
-        guest=str(options["guest"]).strip(),
+        guest="",
         targets=targets,
         storage_map=storage_map(options.get("target_storage")),
         accept=parse_accept(options, move_kinds()),

@@ -128,20 +128,20 @@ def _is_at_rest(power: Power) -> bool:
     return not power.is_going_down and power.guest.hastate != "request_stop"
 
 
-def with_noted_starts(session: Session, move: Callable[[], Result]) -> Result:
-    """Migrate guests, and then start those of them that an earlier run has left off. Return the result."""
-    try:
-        result = move()
-    except NotOwner:
-        raise
-    except MobilityError as error:
-        is_known = error.setback.status in ("stopped", "running")
-        if is_known and not error.setback.left_off:
-            with ignoring(MobilityError):
-                starts = _start_those(session, {error.details["guest"]})
-                error.message = " ".join([error.message, *starts.warnings, starts.failure]).strip()
-                error.details |= {"status": "running"} if starts.started else {}
-        raise
+def start_noted_after_failure(session: Session, error: MobilityError) -> None:
+    """Start the guest of a failed migration if an earlier run has left it off, and add that to the error."""
+    is_known = error.setback.status in ("stopped", "running")
+    if isinstance(error, NotOwner) or not is_known or error.setback.left_off:
+        return
+    with ignoring(MobilityError):
+        starts = _start_those(session, {error.details["guest"]})
+        error.message = " ".join([error.message, *starts.warnings, starts.failure]).strip()
+        if starts.started:
+            error.details["status"] = "running"
+
+
+def with_noted_starts(session: Session, result: Result) -> Result:
+    """Start those of the migrated guests that an earlier run has left off, and return the result with that."""
     rows = [row for row in result.get("guests", [result]) if row.get("status") not in ("running", "paused")]
     off = {row["guest"]["vmid"]: row for row in rows if "guest" in row and not row.get("failure", {}).get("left_off")}
     if not off or "follow" in result:
