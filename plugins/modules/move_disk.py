@@ -71,7 +71,9 @@ options:
       - Target format for disks of a VM. By default, they keep their format if the storage supports it, and otherwise
         get the storage's default format.
       - A format that the storage does not support is refused. Proxmox VE itself would silently use another one.
-      - The TPM state keeps its format.
+      - A TPM state is converted from qemu-server 9.0.26 on. Before that, it stays raw, with a warning. With
+        O(disk=all), the TPM state of a running VM also keeps its format, with a warning, if it is on O(storage).
+      - A cloud-init drive is always raw on LVM.
     type: str
     choices: [raw, qcow2, vmdk]
   delete:

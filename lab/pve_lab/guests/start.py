@@ -191,13 +191,21 @@ def _devices(cluster: Cluster, node: Node, config: GuestConfig) -> None:
                 raise StartFailure(f"no PCI device found for '{options.get('host')}'")
 
 
+def _qemu_server(node: Node) -> tuple[int, ...]:
+    return tuple(int(part) for part in re.findall(r"\d+", node.packages["qemu-server"]))
+
+
+def has_tpm_formats(node: Node) -> bool:
+    """Whether a TPM state may be qcow2 or vmdk (bug 4693)."""
+    return _qemu_server(node) >= (9, 0, 26)
+
+
 def _tpm(cluster: Cluster, node: Node, config: GuestConfig) -> None:
     """Before qemu-server 9.1.10, swtpm is handed the ``iscsi://`` address of the volume (bug 3662)."""
     storage = config.current.get("tpmstate0", "").partition(":")[0].removeprefix("file=")
-    if storage and cluster.storages.definition(storage).type in ("zfs", "iscsidirect"):
-        installed = tuple(int(part) for part in re.findall(r"\d+", node.packages["qemu-server"]))
-        if installed < (9, 1, 10):
-            raise StartFailure("start failed: command 'swtpm_setup' failed: exit code 1")
+    is_on_iscsi = storage and cluster.storages.definition(storage).type in ("zfs", "iscsidirect")
+    if is_on_iscsi and _qemu_server(node) < (9, 1, 10):
+        raise StartFailure("start failed: command 'swtpm_setup' failed: exit code 1")
 
 
 def reserve_pci(cluster: Cluster, node: Node, vmid: int, config: GuestConfig) -> list[str]:

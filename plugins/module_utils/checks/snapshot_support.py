@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from ..model.cluster.resources import Guest
 from ..model.moves.disk_move import DiskMove, StoragePlace
 from ..model.moves.move import MoveFacts
+from ..model.software.release import format_version
 from ..model.storage.disk import Disk, DiskKind
 from ..model.storage.storages import Storage
 from .finding import Finding, Kind, Severity
@@ -16,6 +17,8 @@ from .finding import Finding, Kind, Severity
 UNSUPPORTED = Kind(
     "snapshots-unsupported", Severity.WARN, "choose a storage with snapshots of its own, such as ZFS, LVM-thin or Ceph"
 )
+TPM_FORMATS_SINCE = (9, 0, 26)
+"""The version of qemu-server from which a TPM state can have another format than raw."""
 
 
 def ends_snapshots(move: DiskMove) -> bool:
@@ -52,15 +55,17 @@ def _is_lost(
 
 
 def _finding(guest: Guest, disk: Disk, target: Storage | StoragePlace, form: str) -> Finding:
-    """Return the finding. ``format`` changes neither the volumes of containers nor a TPM state."""
+    """Return the finding. ``format`` does not change the volumes of containers."""
     is_vm = guest.type == "qemu"
-    helps = is_vm and disk.kind is not DiskKind.TPMSTATE and target.holds("qcow2")
+    remedy = None
+    if is_vm and target.holds("qcow2"):
+        remedy = f"use move_disk with storage={target.id} and format=qcow2, which also converts it afterwards"
+        if disk.kind is DiskKind.TPMSTATE:
+            remedy += f"; for a TPM state, that needs qemu-server {format_version(TPM_FORMATS_SINCE)} or later"
     as_format = f" as {form}" if is_vm else ""
     return UNSUPPORTED.found(
         f"{guest.label} can take no more snapshots when {disk.key} is on {target.id} ({target.type}){as_format}",
-        f"use move_disk with storage={target.id} and format=qcow2, which also converts it afterwards"
-        if helps
-        else None,
+        remedy,
         storage=target.id,
         key=disk.key,
         type=target.type,

@@ -23,6 +23,7 @@ from pve_lab.guests.migrate.mirror import Mirrors
 from pve_lab.guests.migrate.worker import Steps
 from pve_lab.guests.mishaps import strike
 from pve_lab.guests.release import free
+from pve_lab.guests.start import has_tpm_formats
 from pve_lab.guests.trim import trim_if_agent_runs, trims_after_moves
 from pve_lab.pve.formats import GuestConfig, format_size
 from pve_lab.pve.storage import Volume
@@ -158,12 +159,14 @@ class DiskMove(Steps):
         storages = cluster.storages
         files = has_files(cluster, storage)
         size = {"efidisk0": EFI_SIZE, "tpmstate0": TPM_SIZE}.get(drive.key, source.size)
-        if drive.key == "tpmstate0":
+        if drive.key == "tpmstate0" and not has_tpm_formats(self.node):
             format = "raw"
         name = storages.free_name(storage, node, vmid, format)
         if drive.cloudinit:
             size = CLOUDINIT_SIZE
             name = f"{vmid}/vm-{vmid}-cloudinit.{format}" if files else f"vm-{vmid}-cloudinit"
+            if format != "raw" and not files:
+                raise Die(f"volume name '{name}' does not match requested format '{format}'")
         elif drive.key not in ("efidisk0", "tpmstate0"):
             size = allocated_size(storages.definition(storage).type, format, size)
         block = 16384 if storages.definition(storage).type == "zfspool" else None

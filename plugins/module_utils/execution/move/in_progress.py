@@ -101,10 +101,11 @@ def locked_error(session: Session, guest: Guest, lock: str) -> Locked:
     """Return the error for a guest with a lock. Its ``task`` is the one that holds the lock, if that is known."""
     holder = None
     with ignoring(ApiError):
-        holder = lock_holder(newest_tasks(session, guest.node).as_running_tasks(), guest)
+        holder = lock_holder(newest_tasks(session, guest.node).as_running_tasks(), replace(guest, lock=lock))
     return Locked(
         f"{guest.label} on {guest.node} is locked ({lock}): {lock_remedy(guest, lock, holder)}.",
         task=holder.upid if holder is not None else None,
+        lock=lock,
     )
 
 

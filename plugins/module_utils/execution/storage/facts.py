@@ -200,7 +200,7 @@ def with_qemu_server(session: Session, move: DiskMove) -> DiskMove:
     """Return the move with the version of qemu-server on its node, if a check depends on it."""
     if move.disk.kind is not DiskKind.TPMSTATE or not move.target.can.iscsi_url:
         return move
-    return replace(move, qemu_server=_qemu_server_version(session, move.guest.node))
+    return replace(move, qemu_server=qemu_server_version(session, move.guest.node))
 
 
 def with_encryption(session: Session, move: DiskMove) -> DiskMove:
@@ -282,10 +282,15 @@ def _read_running_and_machine(
     return row.get("status") == "running", str(machine) if machine else None
 
 
-def _qemu_server_version(session: Session, node: str) -> Version:
+def release_of(session: Session, node: str) -> Version:
+    """Return the version of pve-manager on a node, which any user may read."""
+    return parse_version(session.get(f"/nodes/{node}/version", fresh=60.0).get("version"))
+
+
+def qemu_server_version(session: Session, node: str) -> Version:
+    """Return the version of qemu-server that a node has at least; empty if it is unknown."""
     with ignoring(PermissionDenied):
         packages = package_fields(session.get(f"/nodes/{node}/apt/versions", fresh=60.0) or ())["packages"]
         return parse_version(packages.get("qemu-server"))
-    # Any user may ask for the release, and 9.2 brings a qemu-server that is new enough.
-    release = parse_version(session.get(f"/nodes/{node}/version").get("version"))
-    return TPM_ADDRESS_SINCE if release >= (9, 2) else ()
+    # 9.2 brings a qemu-server that is new enough for each check.
+    return TPM_ADDRESS_SINCE if release_of(session, node) >= (9, 2) else ()

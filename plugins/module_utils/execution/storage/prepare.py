@@ -16,7 +16,6 @@ from ...api import read
 from ...api.errors import (
     ApiError,
     Conflict,
-    Locked,
     MobilityError,
     NodeUnreachable,
     Unsupported,
@@ -25,7 +24,6 @@ from ...api.session import Session
 from ...checks.disks import SNAPSHOTS_STAY
 from ...checks.finding import Finding
 from ...checks.judge import judge_disks
-from ...checks.locks import lock_remedy
 from ...common.grouped import group_by_key
 from ...common.ignoring import ignoring
 from ...common.spelling import suggest_name
@@ -43,8 +41,10 @@ from ...work.claims import Claim, Claims
 from ..changes import refuse_blocking
 from ..locate import find_guest, read_resources
 from ..move.admission import wait_for_free_links, wait_if_space_is_unsure, waiting_if_others_block
+from ..move.in_progress import locked_error
 from ..move.prepare import add_unmoved_guest_details
 from .facts import read_disk_moves, storage_places_for
+from .formats import settle_formats
 from .in_progress import (
     adopt_or_await_task,
     find_running_disk_move,
@@ -123,22 +123,23 @@ def _decide(
         raise Unsupported(f"{guest.label} is a container: Proxmox VE chooses the format of its volumes. Omit format.")
     config = read.config(session, guest)
     disks = wanted_disks(guest, config, request)
+    request, warnings = settle_formats(session, guest, request, disks)
     there = tuple(disk for disk in disks if request.is_met_by(disk))
     to_move = [
         *(disk for disk in disks if disk not in there),
         *_find_half_renamed_disks(session, request, config, there),
     ]
-    decision = DiskDecision(guest, config=config, request=request, there=there)
+    decision = DiskDecision(guest, config=config, request=request, there=there, warnings=warnings)
     if not to_move:
-        decision.warnings = _unknown_source_warnings(session, guest, request) if not disks else []
+        if not disks:
+            decision.warnings += _unknown_source_warnings(session, guest, request)
         decision.work = plan_pending_restart(session, guest, config, request)
         if request.preflight != "skip":
             decision.orphans = _find_orphans_on_node(session, guest, config)
         return decision
     history, upid = find_running_disk_move(session, guest)
     if upid is None and config.lock is not None:
-        how = lock_remedy(guest, config.lock)
-        raise Locked(f"{guest.label} on {guest.node} is locked ({config.lock}): {how}.", lock=config.lock)
+        raise locked_error(session, guest, config.lock)
     if upid is None and guest.managed and ha_will_start(read.current_status(session, guest)):
         raise ha_conflict_error(guest)
     moves = read_disk_moves(session, guest, config, request, to_move, reading)
@@ -155,6 +156,7 @@ def _decide(
         ],
         digest=config.digest,
         known=[task.upid for task in history],
+        warnings=list(warnings),
     )
     if upid is not None:
         adopt_or_await_task(session, work, upid)

@@ -29,6 +29,7 @@ class DiskRequest:
     :ivar timeout: the time limit in seconds; 0 for none.
     :ivar only_new_id: whether nothing may be copied, even if the two IDs would store new volumes differently.
     :ivar planned: the definition that the ZFS target will have, in the form of ``GET /storage``; only for a check.
+    :ivar other_formats: what takes the place of ``format`` for single disks, by key; see :mod:`formats`.
     """
 
     guest: str
@@ -46,10 +47,11 @@ class DiskRequest:
     on_timeout: str = "leave"
     only_new_id: bool = False
     planned: Mapping[str, Any] | None = field(default=None, compare=False)
+    other_formats: Mapping[str, str | None] = field(default_factory=dict, compare=False)
 
     def format_of(self, disk: Disk) -> str | None:
-        """Return the wanted format. The emulated TPM only works with raw, so its state keeps that."""
-        return None if disk.kind is DiskKind.TPMSTATE else self.format
+        """Return the wanted format of a disk; None leaves it to Proxmox VE."""
+        return self.other_formats.get(disk.key, self.format)
 
     def is_met_by(self, disk: Disk) -> bool:
         """Return whether a disk already has the wanted storage and format."""

@@ -1,0 +1,70 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The disks that cannot get the wanted format: some TPM states and cloud-init drives (docs/proxmox-ve.md §3.1)."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from ...api import read
+from ...api.session import Session
+from ...checks.snapshot_support import TPM_FORMATS_SINCE
+from ...model.cluster.resources import Guest
+from ...model.software.release import format_version
+from ...model.storage.disk import Disk, DiskKind
+from .facts import qemu_server_version, release_of
+from .request import DiskRequest
+
+
+def settle_formats(
+    session: Session, guest: Guest, request: DiskRequest, disks: Sequence[Disk]
+) -> tuple[DiskRequest, list[str]]:
+    """Return the request with the format that each of the disks can get, and warnings of those that keep theirs."""
+    request = replace(request, other_formats={})
+    unmet = [disk for disk in disks if not request.is_met_by(disk)]
+    formats: dict[str, str | None] = {}
+    warnings = []
+    for disk in unmet:
+        if disk.kind is DiskKind.CLOUDINIT and _would_be_qcow2_on_lvm(session, request, disk):
+            formats[disk.key] = "raw"
+        elif disk.kind is DiskKind.TPMSTATE and request.format not in (None, disk.format):
+            why = _why_tpm_keeps_format(session, guest, request, disk, others_move=len(unmet) > 1)
+            if why:
+                formats[disk.key] = None
+                warnings.append(f"{disk.key} of {guest.label} stays {disk.format}, because {why}.")
+    return replace(request, other_formats=formats), warnings
+
+
+def _would_be_qcow2_on_lvm(session: Session, request: DiskRequest, disk: Disk) -> bool:
+    """Proxmox VE names such a cloud-init drive without its extension, and LVM then refuses it."""
+    if (request.format or disk.format) != "qcow2":
+        return False
+    return any(item.id == request.storage and item.chained and not item.can.files for item in read.storages(session))
+
+
+def _why_tpm_keeps_format(
+    session: Session, guest: Guest, request: DiskRequest, disk: Disk, *, others_move: bool
+) -> str:
+    """Return why a TPM state is not converted, and how to change that; empty if it is converted."""
+    needed = f"qemu-server {format_version(TPM_FORMATS_SINCE)}"
+    if not request.disks and disk.storage == request.storage:
+        # The list of guests lags, but a task with nothing else to do spends no request on a warning.
+        is_running = (guest.running and not others_move) or read.is_running(session, guest)
+        if is_running:
+            return (
+                f"the VM is running. To convert it with a shutdown, set disk: {disk.key} and allow_stop: true; that"
+                f" needs {needed} or later"
+            )
+    if request.format == "raw":
+        return ""
+    release = release_of(session, guest.node)
+    if release >= (9, 1):
+        return ""
+    if release >= (9, 0):
+        version = qemu_server_version(session, guest.node)
+        if not version:
+            return f"it is unknown whether {guest.node} has {needed} or later. Grant Sys.Audit on /nodes/{guest.node}"
+        if version >= TPM_FORMATS_SINCE:
+            return ""
+    return f"a TPM state can only be raw before {needed}. Upgrade {guest.node}, and run this again"
