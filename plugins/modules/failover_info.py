@@ -156,6 +156,11 @@ guests:
           type: list
           elements: str
           sample: []
+        skipped:
+          description: Local disks that the job does not copy, as in M(pve.mobility.replication_info).
+          type: list
+          elements: dict
+          sample: [{key: scsi1, cause: replicate=0, boot: false}]
         problem:
           description: Why the guest cannot start from it, or what is unknown; null if it can start.
           type: str

@@ -111,7 +111,17 @@ jobs:
           V(crit) (the copy is too old).
       type: str
       sample: ok
-    complete: {description: Whether the copy has all disks; null if that is unknown., type: bool, sample: true}
+    complete:
+      description: Whether the copy has the boot disk and all disks that its job copies; null if that is unknown.
+      type: bool
+      sample: true
+    skipped:
+      description:
+        - Local disks that the job does not copy, each with its C(key), the C(cause), and C(boot) if the guest boots
+          from it. Without the boot disk, the state is V(never). A skipped data disk does not change the state.
+      type: list
+      elements: dict
+      sample: [{key: scsi1, cause: replicate=0, boot: false}]
     evidence:
       description:
         - What the verdict rests on, best first. V(datasets) of the target, read over SSH; its V(volumes) in the API;

@@ -192,13 +192,15 @@ jobs:
   description:
     - The jobs of the guest now or, in check mode, as they would be. Each has its settings and C(removing), which is
       V(full) or V(local) while it is being removed. The others are as in RV(pve.mobility.replication_info#module:jobs).
+    - Disks are only read if a job is created, enabled, removed or waited for. Otherwise C(complete) is not true, and
+      C(missing) and C(skipped) are empty.
   returned: success
   type: list
   elements: dict
   sample:
     [{id: 104-0, source: pve1, target: pve2, schedule: "*/5", rate: 80.0, comment: databases, enabled: true, removing:
     null, running: false, last_sync: 1795402020, age_s: 212, duration_s: 4.2, fail_count: 0, error: null, cause: null,
-    cure: null, complete: true, missing: [], evidence: datasets}]
+    cure: null, complete: true, missing: [], skipped: [], evidence: datasets}]
 created:
   description: IDs of created jobs.
   returned: success

@@ -19,6 +19,7 @@ from ..model.state import ClusterState
 from ..model.storage.disk import Disk, DiskKind, is_foreign, owner_of
 from ..model.storage.storages import storage_aliases
 from ..model.verdicts.replica import Replica, dataset_of, judge_replica, replicated_disks
+from ..model.verdicts.skipped_disks import describe_skipped, skipped_disks
 from ..model.zfs.zfs_facts import ZfsFacts
 from ..model.zfs.zfs_space import SpaceNeed
 from .encryption import check_replica_encrypted_send, check_replica_encryption
@@ -36,6 +37,7 @@ from .replication import (
     unreplicable_disks,
 )
 from .scope import Scope
+from .skipped_disks import how_to_include
 from .space import check_snapshot_space, needs_by_storage
 
 DURATION = Kind("replica-duration", Severity.WARN, "give the job a longer interval, a faster link or a higher rate")
@@ -56,7 +58,6 @@ UNUSED = Kind(
     Severity.INFO,
     "replicate to a node that the rules allow, or allow this one; keep the replica if it is for disaster recovery",
 )
-SKIPPED = Kind("replica-skipped", Severity.WARN, "put it on shared storage, or set replicate=0 if it needs no copy")
 CLONE = Kind("replica-clone", Severity.WARN)
 FUSE = Kind("replica-fuse", Severity.WARN, "remove fuse from its features, or put it on shared storage instead")
 NO_BASE = "replica-no-base"
@@ -140,7 +141,7 @@ def job_obstacles(
 def check_replica_gaps(
     state: ClusterState, guest: Guest, job: ReplicationJob, others: Sequence[ReplicationJob]
 ) -> Iterator[Finding]:
-    """Report disks that get no replica, or a decrypted one, from a valid job, and a container that it may hang.
+    """Report linked clones that a valid job cannot copy, disks that it decrypts, and a container that it may hang.
 
     :param others: the replication jobs of the cluster.
     """
@@ -158,13 +159,7 @@ def check_replica_gaps(
         if storage is None or storage.shared or not disk.replicable:
             continue
         facts: dict[str, Any] = {"guest": guest.vmid, "storage": storage.id, "key": disk.key}
-        if is_foreign(disk.volid, guest.vmid):
-            yield SKIPPED.found(
-                f"replication silently leaves out {disk.key} of {guest.label}, because {disk.volid} belongs to VMID"
-                f" {owner_of(disk.volid)}",
-                **facts,
-            )
-        elif disk.base is not None and not job.last_sync:
+        if disk.base is not None and not job.last_sync and not is_foreign(disk.volid, guest.vmid):
             template = owner_of(f"{storage.id}:{disk.base}")
             if not any(other.guest == template and other.target == job.target for other in others):
                 yield CLONE.found(
@@ -313,12 +308,18 @@ def new_job_obstacles(state: ClusterState, guest: Guest, targets: Iterable[str])
         for disk in replicated_disks(state, guest.vmid)
         if disk.volid in config.absent
     ]
+    if not found:
+        found += _check_job_copies_data(state, guest)
     used = sorted({disk.storage for disk in config.disks if disk.storage and disk.kind is not DiskKind.CDROM})
-    where = f" (they are on {', '.join(used)})" if used else ""
+    why = "none is on a ZFS storage"
+    if skipped := skipped_disks(state, guest.vmid):
+        why = f"a job would leave out {describe_skipped(skipped)}"
+    elif used:
+        why += f" (they are on {', '.join(used)})"
     if not found and not replicated_disks(state, guest.vmid) and all(map(state.storage, used)):
         found = [
             UNSUPPORTED.found(
-                f"{guest.label} has no disk that can be replicated: none is on a ZFS storage{where}",
+                f"{guest.label} has no disk that can be replicated: {why}",
                 "only disks on local ZFS storage without replicate=0 are replicated; shared ones need no copy",
                 guest=guest.vmid,
             )
@@ -329,6 +330,24 @@ def new_job_obstacles(state: ClusterState, guest: Guest, targets: Iterable[str])
         found += check_replica_storages(state, guest, target, {})
         found += check_replica_encrypted_send(state, guest, target)
     return found
+
+
+def _check_job_copies_data(state: ClusterState, guest: Guest) -> Iterator[Finding]:
+    """Report a new job that would skip the boot disk, and copy firmware at most."""
+    skipped = skipped_disks(state, guest.vmid)
+    boot = next((item for item in skipped if item.boot), None)
+    copied = [disk for disk in replicated_disks(state, guest.vmid) if disk.attached]
+    if boot is None or any(disk.kind not in (DiskKind.EFIDISK, DiskKind.TPMSTATE) for disk in copied):
+        return
+    keys = [disk.key for disk in copied]
+    what = f"only {', '.join(keys)}" if keys else "no disk"
+    yield UNSUPPORTED.found(
+        f"a job would copy {what} of {guest.label}, and leave out {describe_skipped(skipped)}",
+        how_to_include(state, guest, boot),
+        guest=guest.vmid,
+        storage=boot.disk.storage,
+        key=boot.disk.key,
+    )
 
 
 def check_replica_storages(

@@ -234,6 +234,7 @@ def _replica_row(copy: Copy, now: int | None) -> dict[str, Any]:
         "witness": copy.witness,
         "evidence": copy.replica.evidence.value,
         "missing": list(copy.start.missing),
+        "skipped": [item.as_dict() for item in copy.replica.skipped],
         "problem": copy.problem,
     }
 

@@ -184,7 +184,7 @@ def offsite_rows(
 
 def _best_possible_state(start: Start) -> JobState:
     """Return the best state that a job can have, given whether the guest could start from its copy."""
-    if start.missing:
+    if start.lacks_disks:
         return JobState.NEVER
     if start.unknown or start.unsure:
         return JobState.UNKNOWN
@@ -294,6 +294,7 @@ def _read_delta(reader: Reader, look: ReplicationReading, job: ReplicationJob) -
 def _job_result_row(item: Freshness, start: Start, look: ReplicationReading, with_bytes: bool) -> dict[str, Any]:
     job, guest = item.job, look.guests[item.job.guest]
     forgotten = check_drill_guests(guest, job, look.on_node.get(job.target, ()))
+    unbootable = [f"it lacks {skipped.label}" for skipped in item.replica.skipped if skipped.boot]
     return {
         **job_row(item.replica, look.now),
         "guest": job.guest,
@@ -305,9 +306,9 @@ def _job_result_row(item: Freshness, start: Start, look: ReplicationReading, wit
         "trend": item.trend,
         "queue_s": item.queue,
         "backoff_s": item.backoff,
-        "problems": [*start.problems, *(f"{found.message}: {found.remedy}" for found in forgotten)],
-        "at_risk_s": item.age if not start.missing else None,
-        "at_risk_worst_s": item.worst if not start.missing else None,
+        "problems": [*unbootable, *start.problems, *(f"{found.message}: {found.remedy}" for found in forgotten)],
+        "at_risk_s": item.age if not start.lacks_disks else None,
+        "at_risk_worst_s": item.worst if not start.lacks_disks else None,
         **(_bytes_at_risk(item, look) if with_bytes else {}),
         "next_sync": job.next_sync,
         "runs": [asdict(run) for run in item.runs],

@@ -348,6 +348,7 @@ def _fully_replicated_vmids(
     others = {finding.guest for finding in todo.cannot}
     others |= {row["guest"] for row in failed}
     others |= {row["guest"] for row in broken if not row["has_copy"]}
+    others |= {copy.job.guest for item in todo.plans for copy in item.copies.values() if copy.skips_boot_disk}
     return [item.guest.vmid for item in todo.plans if item.replicas and item.after and item.guest.vmid not in others]
 
 

@@ -24,6 +24,7 @@ from ...checks.replication_jobs import (
     check_replica_gaps,
     missing_origin_finding,
 )
+from ...checks.skipped_disks import skipped_disk_findings
 from ...common.ignoring import ignoring
 from ...common.quantity import join_with_and, singular_or_plural
 from ...model.cluster.resources import Guest, Resources
@@ -81,8 +82,9 @@ def job_row(replica: Replica, now: int | None) -> dict[str, Any]:
         "error": " ".join(job.error.split()) if job.error else None,
         "cause": failure.cause if failure else None,
         "cure": failure.cure if failure else None,
-        "complete": replica.complete,
+        "complete": False if replica.skips_boot_disk else replica.complete,
         "missing": [disk.key for disk in replica.missing],
+        "skipped": [item.as_dict() for item in replica.skipped],
         "evidence": replica.evidence.value,
     }
 
@@ -276,7 +278,7 @@ def _may_have_replica(session: Session, finding: Finding) -> bool:
 def with_gap_warnings(
     state: ClusterState, plans: Sequence[GuestPlan], jobs: Sequence[ReplicationJob]
 ) -> list[GuestPlan]:
-    """Return the plans with warnings about disks that their new jobs will not copy, or that may not fit.
+    """Return the plans with warnings about disks that their jobs will not copy, or that may not fit.
 
     :param jobs: the replication jobs of the whole cluster.
     """
@@ -286,6 +288,9 @@ def with_gap_warnings(
         found = [item for job in plan.created for item in check_replica_gaps(state, plan.guest, job, jobs)]
         found += [item for job in plan.created for item in check_first_copy(state, plan.guest, job.target, taken)]
         found += [item for item in plan.old_volumes() if item.severity is not Severity.BLOCK]
+        if plan.wanted:
+            skipped = skipped_disk_findings(state, plan.guest)
+            found += [item for item in skipped if plan.created or item.severity is not Severity.INFO]
         texts = {f"{item.message} ({item.id}); {item.remedy}." for item in found}
         warned.append(replace(plan, gaps=tuple(sorted(texts))))
     return warned

@@ -361,6 +361,18 @@ class GuestConfig:
         return tuple(dict.fromkeys(volid for volid in (*own, *pending) if volid))
 
     @property
+    def boot_disk(self) -> Disk | None:
+        """The first disk of the boot order, or else the one that Proxmox VE would put there."""
+        if self.type == "lxc":
+            return self.disk("rootfs")
+        disks = {disk.key: disk for disk in self.disks if disk.kind in (DiskKind.DISK, DiskKind.DEVICE)}
+        by_bus = [key for bus in ("ide", "scsi", "virtio", "sata") for key in disks if key.startswith(bus)]
+        for key in (*self.boot_order, *by_bus):
+            if key in disks:
+                return disks[key]
+        return None
+
+    @property
     def has_cloudinit(self) -> bool:
         """Whether the VM has a cloud-init drive. Without one, a start reads no snippet."""
         return any(disk.kind is DiskKind.CLOUDINIT for disk in self.disks)

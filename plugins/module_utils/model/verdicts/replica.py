@@ -28,6 +28,7 @@ from ..storage.disk import Disk, volume_name
 from ..storage.storage_types import ZFS
 from ..storage.storages import storage_aliases
 from ..zfs.datasets import Dataset, DatasetSnapshot, NodeDatasets, locked_roots
+from .skipped_disks import SkippedDisk, skipped_disks
 
 EMPTY_STORAGE = 2**18
 """The used bytes below which a storage counts as empty. A dataset without volumes uses less."""
@@ -66,6 +67,7 @@ class Replica:
     :ivar restarted: whether the target has booted since the last copy, and so may have been reinstalled.
     :ivar unverified: IDs of volumes that the target has, although the job has never sent them.
     :ivar disks_known: whether the configuration of the guest was read. Otherwise no single disk is known to be missing.
+    :ivar skipped: the local disks that the job does not copy. Unlike ``missing`` ones, no run brings them.
     """
 
     job: ReplicationJob
@@ -81,6 +83,7 @@ class Replica:
     restarted: bool = False
     unverified: tuple[str, ...] = ()
     disks_known: bool = True
+    skipped: tuple[SkippedDisk, ...] = ()
 
     @property
     def node(self) -> str:
@@ -92,8 +95,13 @@ class Replica:
         return (*self.blocking, *self.stale)
 
     @property
+    def skips_boot_disk(self) -> bool:
+        """Whether the guest cannot start from the replica, however often its job runs."""
+        return any(item.boot for item in self.skipped)
+
+    @property
     def complete(self) -> bool | None:
-        """Whether the replica has all disks; None if the evidence does not tell."""
+        """Whether the replica has all disks that its job copies; None if the evidence does not tell."""
         if self.missing or self.synced_at == 0:
             return False
         if self.unsure or self.synced_at is None or not self.disks_known:
@@ -110,7 +118,7 @@ class Replica:
 
     @property
     def proven(self) -> bool:
-        """Whether the guest could start from its data. That is needed before another copy is given up."""
+        """Whether it is as good as a copy of the guest can be. That is needed before another copy is given up."""
         outdated_log = self.evidence is Evidence.LOG and self.restarted
         return bool(self.complete) and not self.locked_by and not outdated_log
 
@@ -176,7 +184,12 @@ def judge_replica(state: ClusterState, job: ReplicationJob) -> Replica:
         replica = _judge_datasets(state, job, disks)
     else:
         replica = _judge_volumes_and_log(state, job, disks)
-    replica = replace(replica, stale=_stale_volumes(state, job), logged_stale=_logged_stale_volumes(state, job))
+    replica = replace(
+        replica,
+        stale=_stale_volumes(state, job),
+        logged_stale=_logged_stale_volumes(state, job),
+        skipped=skipped_disks(state, job.guest),
+    )
     target = state.node(job.target)
     if target is None and state.nodes:
         return replace(replica, failure=explain_gone_target(job))

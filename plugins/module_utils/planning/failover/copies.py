@@ -45,6 +45,11 @@ class Start:
         return tuple(disk.key for disk in self.replica.missing) if self.replica is not None else ()
 
     @property
+    def lacks_disks(self) -> bool:
+        """Whether the copy lacks its boot disk, or a disk that its job should have copied."""
+        return self.replica is not None and (bool(self.replica.missing) or self.replica.skips_boot_disk)
+
+    @property
     def unsure(self) -> bool:
         """Whether the copy may lack a disk."""
         return self.replica is not None and bool(self.replica.unsure)

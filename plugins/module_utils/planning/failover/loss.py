@@ -21,15 +21,14 @@ from ...model.ha.ha_config import allowed_nodes
 from ...model.replication.jobs import ReplicationJob
 from ...model.replication.replica_evidence import ReplicaEvidence
 from ...model.state import ClusterState
-from ...model.storage.disk import Disk, DiskKind
-from ...model.verdicts.replica import Evidence, Replica, judge_replica, replicated_disks
+from ...model.storage.disk import DiskKind
+from ...model.verdicts.replica import Evidence, Replica, judge_replica
+from ...model.verdicts.skipped_disks import SkippedDisk, local_data_disks, skipped_disks
 from ...model.verdicts.storage_servers import storages_served_by_guest, storages_served_by_node, storages_with_disks
 from ...model.zfs.datasets import Dataset, DatasetSnapshot, NodeDatasets
 from .ceph import CephLoss, CephLosses
 from .copies import Start, Starts
 
-_NO_DATA = frozenset({DiskKind.CDROM, DiskKind.CLOUDINIT, DiskKind.UNUSED})
-"""The kinds of disk whose loss costs the guest no data. A missing medium may still prevent its start."""
 _OF_NODE = frozenset({DiskKind.DEVICE, DiskKind.BIND})
 
 
@@ -116,7 +115,7 @@ class Outlook:
     rpo: int | None
     backup: int | None
     planned: bool
-    lost: list[Disk] = field(default_factory=list)
+    lost: list[SkippedDisk] = field(default_factory=list)
     unserved: str = ""
     ceph: CephLoss | None = None
     best: str | None = None
@@ -315,24 +314,15 @@ class Outlooks:
         """The snapshot with the datasets from ``zfs_info`` as its only evidence on replicas."""
         return replace(self.state, replica_evidence=ReplicaEvidence(datasets=self.reported))
 
-    def _locate_data(self, config: GuestConfig | None, found: list[Copy]) -> tuple[str, list[Disk]]:
+    def _locate_data(self, config: GuestConfig | None, found: list[Copy]) -> tuple[str, list[SkippedDisk]]:
         """Return where the data is, and the disks that no job copies."""
         if config is None:
             return ("copied" if found else "unknown"), []
-        local = [disk for disk in config.disks if disk.kind not in _NO_DATA and self._is_local(disk)]
-        if not local:
+        if not local_data_disks(self.state, config):
             return "shared", []
-        copied = replicated_disks(self.state, config.vmid)
         if not found:
             return "local", []
-        return "copied", [disk for disk in local if disk not in copied]
-
-    def _is_local(self, disk: Disk) -> bool:
-        """Return whether a disk, device or bind mount is only on the guest's own node."""
-        if disk.kind in (DiskKind.BIND, DiskKind.DEVICE):
-            return not disk.shared
-        storage = self.state.storage(disk.storage or "")
-        return storage is not None and not storage.shared
+        return "copied", list(skipped_disks(self.state, config.vmid))
 
     def _ha_view(self, guest: Guest, data: str, found: Iterable[Copy]) -> HaView:
         """Return whether and where HA would restart a guest, and whether those nodes have its data."""
@@ -378,8 +368,9 @@ class Outlooks:
 
     def _judge_replicated_guest(self, item: Outlook) -> None:
         """Record in ``item`` a replicated guest's best copy, the work it would lose, and any problems."""
-        for disk in item.lost:
-            item.add_problem(f"{disk.key} ({disk.volid}) is only on {item.guest.node} and is not copied")
+        for lost in item.lost:
+            disk = lost.disk
+            item.add_problem(f"{disk.key} ({disk.volid}) is only on {item.guest.node} and is not copied ({lost.cause})")
         usable = [copy for copy in item.copies if copy.problem is None]
         for problem in filter(None, (copy.problem for copy in item.copies)):
             if usable:

@@ -324,7 +324,8 @@ class NodeFailures:
         if item.nowhere is not None:
             return item.nowhere, item.data != "unknown", None
         if item.lost:
-            return f"{item.lost[0].key} is only on {item.guest.node} and is not copied", True, None
+            lost = item.lost[0]
+            return f"{lost.disk.key} is only on {item.guest.node} and is not copied ({lost.cause})", True, None
         if item.data == "shared":
             start = self._outlooks.starts.on(item.guest, node)
             return "; ".join(start.problems), bool(start.hindrances), 0
