@@ -52,7 +52,7 @@ def test_each_result_names_a_skipped_disk_and_only_the_boot_disk_counts(guest, k
     job = succeeds(lab, "replication_job", guest="100", target="pve2", wait_for_sync=True)
     (info,) = succeeds(lab, "replication_info")["jobs"]
     (outlook,) = succeeds(lab, "failover_info")["guests"]
-    for row in (*job["jobs"], info, *outlook["replicas"]):
+    for row in (*job["jobs"], info, *outlook["copies"]):
         assert row["skipped"] == [{"key": key, "cause": "replicate=0", "boot": boot}]
     assert (job["changed"], bool(job["warnings"])) == (False, boot)
     assert (info["state"], info["complete"]) == (("never", False) if boot else ("ok", True))

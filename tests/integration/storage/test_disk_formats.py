@@ -7,6 +7,7 @@ import pytest
 from tests.helpers.by_token import fails, succeeds, task
 from tests.helpers.client import Lab
 from tests.helpers.wire import scratch
+from tests.integration.running_tasks import hold
 
 TO_QCOW2 = {"guest": "100", "disk": "all", "storage": "shared", "format": "qcow2", "delete": True}
 
@@ -77,8 +78,7 @@ def test_a_cloud_init_drive_stays_raw_on_lvm():
 
 def test_a_running_snapshot_is_named_and_only_a_stale_lock_is_to_be_removed():
     lab = windows(running=False)
-    upid = lab.post("/nodes/pve1/qemu/100/snapshot", {"snapname": "now"})
-    lab.advance(0.1)
+    hold(lab, 100, "qmsnapshot", "100", "snapshot", 600)
     result = task(lab, "move_disk", **TO_QCOW2)
-    assert result["failure"]["task"] == upid and "qm unlock" not in result["msg"]
+    assert ":qmsnapshot:" in result["failure"]["task"] and "qm unlock" not in result["msg"]
     assert "qm unlock" in fails(windows(lock="snapshot"), "move_disk", **TO_QCOW2)

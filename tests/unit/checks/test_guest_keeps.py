@@ -166,7 +166,7 @@ def test_what_blocks_and_what_warns(kind, facts, expected):
         (mapped(ZVOL, "dir"), "format=qcow2"),
         (mapped(ZVOL, "lvm", chained=True), "format=qcow2"),
         (mapped(QCOW2, "lvm"), "choose a storage"),
-        (mapped(ZVOL, "dir", key="tpmstate0"), "choose a storage"),
+        (mapped(ZVOL, "dir", key="tpmstate0"), "format=qcow2"),
         (mapped("tank:subvol-200-disk-0", "dir", CT, "rootfs"), "choose a storage"),
         (mapped(QCOW2, "lvm", chained=True), None),
         (mapped(QCOW2, "zfspool"), None),

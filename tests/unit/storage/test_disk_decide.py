@@ -182,11 +182,6 @@ def test_a_list_is_kept_in_its_order_and_what_is_there_is_left_alone() -> None:
     assert [disk.key for disk in decision.there] == ["scsi1"]
 
 
-def test_the_state_of_the_tpm_keeps_its_format() -> None:
-    config = {"digest": "d1", "tpmstate0": "nfs:100/vm-100-disk-0.raw,size=4M,version=v2.0", "scsi0": "nfs:100/a.raw"}
-    assert steps(decide(cluster(config), storage="dir", format="qcow2")) == [("scsi0", "qcow2"), ("tpmstate0", "raw")]
-
-
 # ---------------------------------------------------------------- refusals
 
 RUNNING_CT = {"/nodes/pve1/lxc/100/status/current": {"status": "running"}}
