@@ -7,10 +7,13 @@ from __future__ import annotations
 
 from typing import Any
 
+from ansible import context
+
 from ..module_utils.api.session import Session
 from ..module_utils.common.propstring import natural_sort_key
 from ..module_utils.common.spelling import match_ignoring_case
 from ..plugin_utils.inventory_action import InventoryAction
+from ..plugin_utils.play_nodes import read_play_nodes
 
 AUTO = "auto"
 """In a list of hosts, it stands for those of the nodes."""
@@ -40,11 +43,17 @@ class ActionModule(InventoryAction):
                 offline = {row["node"] for row in rows if row["status"] != "online"}
                 asked = sorted(nodes, key=natural_sort_key) if options["nodes"] is None else options["nodes"]
                 hosts, problems = self._shell.usable(session, asked, offline)
-                return {"changed": False, "usable": hosts, "warnings": problems}
+                return {"changed": False, "usable": hosts, "warnings": problems} | self._limit(session, nodes)
             given = options["given"]
             wanted = [name for name in options["nodes"] or nodes if name not in given]
             found = {name: self._shell.name(session, match_ignoring_case(name, nodes)) for name in wanted}
-            return {"changed": False, "hosts": found | given}
+            return {"changed": False, "hosts": found | given} | self._limit(session, wanted)
+
+    def _limit(self, session: Session, nodes: list[str]) -> dict[str, Any]:
+        """Return the part of the result that says what ``--limit`` means for the nodes."""
+        hosts = {node: self._shell.name(session, node) for node in nodes} if context.CLIARGS.get("subset") else {}
+        play = read_play_nodes(self, session, hosts)
+        return {"outside_limit": dict(play.outside_limit), "batch": list(play.of_batch.values())}
 
 
 def _named_hosts(named: list[str], nodes: list[str] | None) -> list[str]:

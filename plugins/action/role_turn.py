@@ -32,7 +32,8 @@ class ActionModule(InventoryAction):
         role = options["role"]
         try:
             if options["step"] == "choose":
-                return {"changed": False, "leads": self._choose_leader(role) == self._host}
+                leader = self._choose_leader(role)
+                return {"changed": False, "leads": leader == self._host, "leader": leader, "call": self._key()}
             if options["step"] == "finish":
                 claim(self._key("finished", self._host), "yes")
                 return {"changed": False}

@@ -6,6 +6,8 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from functools import partial
 from types import ModuleType
 from typing import Any
@@ -13,23 +15,30 @@ from typing import Any
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible.utils.vars import load_extra_vars
 
+from ..module_utils.api.errors import Blocked
 from ..module_utils.argument_spec import normalize_options, with_policy
+from ..module_utils.common.codec import deserialize, serialize
 from ..module_utils.common.errors import Invalid
 from ..module_utils.common.spelling import match_ignoring_case
 from ..module_utils.execution.guest.identity import with_recognized_guests
 from ..module_utils.execution.move.policy import POLICY, WHOLE
 from ..module_utils.execution.upgrade.request import NEWEST, from_variables
-from ..module_utils.execution.upgrade.run import UpgradeTask
+from ..module_utils.execution.upgrade.run import UpgradeTask, progress_of
 from ..module_utils.execution.upgrade.steps import run_step
+from ..module_utils.planning.upgrade.play_batch import PlayBatch
 from ..module_utils.surface import Call, Work
 from ..module_utils.work.owner import playbook_owner
 from ..plugin_utils.action import ROLES
 from ..plugin_utils.commands import homing_command
 from ..plugin_utils.inventory_action import InventoryAction
 from ..plugin_utils.node_host import host_of
+from ..plugin_utils.play_nodes import read_play_nodes
 from ..plugin_utils.reports import page
+from ..plugin_utils.run_marks import read_note, write_note
 from ..plugin_utils.task_files import require_loadable
 from ..plugin_utils.upgrade_output import UpgradeTerminal
+from ..plugin_utils.upgrade_results import parts_of_round, result_of_host, upgraded_nodes
+from ..plugin_utils.upgrade_series import Series, confined_to
 from ..plugin_utils.versions_file import read_versions_file, write_versions_file
 from .upgrade_report import without_secrets
 
@@ -48,10 +57,64 @@ class ActionModule(InventoryAction):
         result = super().run(tmp, task_vars)
         if "answer" not in result:
             result.pop("ansible_stats", None)
+        if result.get("failed"):
+            with self._series() as series:
+                series.has_failed = True
         return result
 
+    def act(self) -> dict[str, Any]:
+        # Each host takes the last step, which needs no login.
+        if self._task.args.get("step") == "result":
+            return self._result_of_role()
+        return super().act()
+
     def work_of(self, module: ModuleType) -> Work:
-        return partial(self._step, variables=self._variables())
+        return partial(self._look if self._task.args["step"] == "look" else self._go_on, variables=self._variables())
+
+    def _registered(self, name: str) -> Mapping[str, Any]:
+        """Return the result of an earlier task of the role; empty if that has not run."""
+        found: Mapping[str, Any] = self._vars.get(f"{PREFIX}{name}", {})
+        return found
+
+    @contextmanager
+    def _series(self) -> Iterator[Series]:
+        """Yield what the batches of this play know about the cluster, and keep the changes."""
+        cluster = self._registered("cluster")
+        # Runs that one program forks share Ansible's temporary folder.
+        key = f"upgrade {os.getppid()} {self._task.get_play()._uuid} {cluster.get('ca_fingerprint')}"
+        series = deserialize(Series, read_note(key))
+        try:
+            yield series
+        finally:
+            write_note(key, serialize(series))
+
+    def _look(self, call: Call, variables: dict[str, Any]) -> dict[str, Any]:
+        """Take the first step, and decide whether the play confines the role to a batch."""
+        play = read_play_nodes(self, call.session, self._registered("inventory").get("hosts", {}))
+        found = {"changed": False, "play_nodes": dict(play.of_batch)}
+        with self._series() as series:
+            series.has_failed = False
+            if not play.is_partial or variables["nodes"] or variables["state"] == "abandoned":
+                return found | self._step(call, variables)
+            batch = series.begin(play)
+            found["batch"] = serialize(batch)
+            if reason := series.reason_to_skip(variables["max_nodes"]):
+                return found | {"left_alone": reason}
+            result = self._step(call, confined_to(batch, variables))
+            series.began = series.began or result["began"]
+            return found | result | {"began": series.began}
+
+    def _go_on(self, call: Call, variables: dict[str, Any]) -> dict[str, Any]:
+        """Take a later step. If it is for other hosts of the batch, those report the change in the end."""
+        run = self._registered("run")
+        if "batch" in run:
+            variables = confined_to(deserialize(PlayBatch, run["batch"]), variables)
+        result = self._step(call, variables)
+        nodes = {*self._registered("resumed").get("open", ()), *self._registered("planned").get("reach", ())}
+        hosts = [host for host, node in run.get("play_nodes", {}).items() if node in nodes]
+        if hosts and self._vars["inventory_hostname"] not in hosts:
+            result["changed"] = False
+        return result
 
     def _step(self, call: Call, variables: dict[str, Any]) -> dict[str, Any]:
         terminal = UpgradeTerminal(
@@ -74,10 +137,73 @@ class ActionModule(InventoryAction):
             report=call.report,
             check=call.check,
         )
+        if step == "complete" and task.request.batch is not None:
+            self._hand_on(task)
         result = run_step(task, terminal, {**call.params, "why": without_secrets(call.params["why"] or "")})
+        if step == "begin_round":
+            listed = self._vars[f"{PREFIX}round_steps"]
+            result["parts"] = parts_of_round(listed, result.get("steps", ()), task.request.hooks)
         if step == "close" and result:
-            result |= terminal.show_report(result.pop("journal"))
+            journal = result.pop("journal")
+            result |= terminal.write_report(journal) | {"upgraded": upgraded_nodes(journal)}
+            with self._series() as series:
+                # Otherwise the last task of the role prints them.
+                if result.get("failed") or series.has_failed:
+                    for text, colour in result.pop("lines"):
+                        call.report.say(text, colour)
         return {"changed": False, **result}
+
+    def _hand_on(self, task: UpgradeTask) -> None:
+        """Keep for later batches what a whole upgrade would keep in its record."""
+        record = task.record()
+        if record is not None and task.owns(record):
+            with self._series() as series:
+                series.versions = progress_of(record).versions
+                series.memory_mib |= record.memory_mib
+
+    def _result_of_role(self) -> dict[str, Any]:
+        """Return the result for this host. The host that has done the work also prints the summary.
+
+        :raises Blocked: that work has failed on another host.
+        """
+        host, run = self._vars["inventory_hostname"], self._registered("run")
+        turn = self._templar.template(self._registered("shared_turn"))
+        leader = turn.get("leader", host)
+        if leader != host and self._vars["hostvars"][leader].get(f"{PREFIX}succeeded") != turn["call"]:
+            raise Blocked(f"The role rolling_upgrade runs once for the cluster, and has failed on {leader}; see above.")
+        reported = self._outcome()
+        upgraded = reported.get("upgraded", {})
+        if leader == host:
+            report = self._report()
+            for text, colour in reported.get("lines", ()):
+                report.say(text, colour)
+        if leader == host and "batch" in run:
+            with self._series() as series:
+                series.upgraded += tuple(upgraded)
+                series.is_paused |= reported.get("finished") is False
+                if not series.has_failed:
+                    series.at_work = ()
+        result = result_of_host(run.get("play_nodes", {}).get(host, ""), upgraded, reported)
+        if upgraded and leader == host and not run["play_nodes"] and not self._task.check_mode:
+            # The host stands for the whole cluster.
+            result["changed"] = True
+        return result
+
+    def _outcome(self) -> Mapping[str, Any]:
+        """Return the result of the step ``close``, or what stands for it if that had nothing to report."""
+        run = self._registered("run")
+        if run.get("left_alone"):
+            text = f"This batch upgrades nothing: {run['left_alone']}."
+            return {"answer": text, "lines": [(text, "yellow")], "remaining": run["batch"]["nodes"]}
+        if self._templar.template(self._vars.get(f"{PREFIX}state")) == "abandoned":
+            return self._registered("abandoned")
+        planned = self._registered("planned")
+        outcome = {"remaining": planned.get("later", []), **self._registered("reported")}
+        if self._task.check_mode:
+            nodes = self._registered("resumed").get("open") or planned.get("reach", ())
+            outcome["upgraded"] = {name: {} for name in nodes}
+            outcome["finished"] = not self._registered("resumed").get("open")
+        return outcome
 
     def _variables(self) -> dict[str, Any]:
         """Return the variables of the role without its prefix. Ansible has checked their types, but converts none."""

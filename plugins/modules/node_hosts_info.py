@@ -75,6 +75,19 @@ usable:
   elements: str
   sample: [pve1.example.org]
   version_added: 1.3.0
+outside_limit:
+  description: The host of each node that C(--limit) leaves out. Empty if the play is not for nodes.
+  returned: success, unless O(any_except) is set or O(named) names hosts
+  type: dict
+  sample: {pve1: pve1.example.org}
+  version_added: 1.8.0
+batch:
+  description: With C(--limit), the nodes in the current batch of the play.
+  returned: with RV(outside_limit)
+  type: list
+  elements: str
+  sample: [pve2]
+  version_added: 1.8.0
 failure:
   description: C(kind) is one of R(these errors, ansible_collections.pve.mobility.docsite.errors).
   returned: failure

@@ -57,6 +57,18 @@ leads:
   returned: success, with O(step=choose)
   type: bool
   sample: true
+leader:
+  description: The host that does the work.
+  returned: success, with O(step=choose)
+  type: str
+  sample: pve1
+  version_added: 1.8.0
+call:
+  description: The ID of this call of the role.
+  returned: success, with O(step=choose)
+  type: str
+  sample: 0242ac11-0002-5e0f-7b1c-00000000001a
+  version_added: 1.8.0
 variables:
   description: What the role has registered on the host that has done the work. Empty on that host.
   returned: success, with O(step=follow)

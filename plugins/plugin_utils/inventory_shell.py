@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 
 from ansible.errors import AnsibleError
 
-from ..module_utils.api.errors import MobilityError, NodeUnreachable, NotFound, PermissionDenied
+from ..module_utils.api.errors import Conflict, MobilityError, NodeUnreachable, NotFound, PermissionDenied
 from ..module_utils.api.session import Session
 from ..module_utils.common.ignoring import ignoring, log_ignored
 from ..module_utils.common.quantity import format_short_list
@@ -46,6 +46,24 @@ class InventoryShell:
             with ignoring(MobilityError):
                 return self.host(session, node).name
         return next(iter(fitting), node)
+
+    def hosts_among(self, session: Session, node: str, hosts: Collection[str], main_host: str) -> list[str]:
+        """Return those of the hosts that stand for a node. Two inventories can list it under different names.
+
+        :param main_host: the host to which tasks for the node are delegated.
+        """
+        if main_host in hosts:
+            return [main_host]
+        found = [host for host in dict.fromkeys(self._candidates(session, node)) if host in hosts]
+        return [host for host in found if not self._is_of_other_cluster(session, host)]
+
+    def _is_of_other_cluster(self, session: Session, host: str) -> bool:
+        try:
+            self.log_in(session, host)
+        except (AnsibleError, MobilityError) as error:
+            log_ignored(error)
+            return isinstance(error, Conflict)
+        return False
 
     def usable(self, session: Session, nodes: Iterable[str], offline: Collection[str]) -> tuple[list[str], list[str]]:
         """Return the hosts to ask about these nodes, and a sentence for each node whose host does not answer.

@@ -41,7 +41,7 @@ def pattern_of(given: Any) -> str:
     return ",".join(map(str, given)) if isinstance(given, list) else str(given or "")
 
 
-def matching(pattern: str, groups: Groups, loader: Any, limit: str | None = None) -> list[str]:
+def matching(pattern: str | list[str], groups: Groups, loader: Any, limit: str | None = None) -> list[str]:
     """Return the hosts of a pattern that a limit leaves."""
     manager = InventoryManager(loader, parse=False)
     for group, hosts in groups.items():
@@ -50,7 +50,7 @@ def matching(pattern: str, groups: Groups, loader: Any, limit: str | None = None
             manager.add_host(host, group=group)
     with ignoring(AnsibleError):
         manager.subset(limit)
-        return [host.name for host in manager.get_hosts([pattern])]
+        return [host.name for host in manager.get_hosts([pattern] if isinstance(pattern, str) else pattern)]
     return []
 
 

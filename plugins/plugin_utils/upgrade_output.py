@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -64,30 +64,12 @@ class UpgradeTerminal:
     def save_versions(self, tested: Versions) -> bool:
         return write_versions_file(self.variables["save_versions"], tested)
 
-    def show_report(self, journal: Mapping[str, Any]) -> dict[str, Any]:
-        """Print and write the report of a run, and return its summary."""
+    def write_report(self, journal: Mapping[str, Any]) -> dict[str, Any]:
+        """Write the report of a run, and return its summary, with the ``lines`` and colours for the terminal."""
         report = of_journal(journal, self.homing_command())
-        self.report.say("")
-        self.report.say(f"{report['title']}: {report['headline']}")
-        if journal["paused"]:
-            self.report.say(journal["paused"])
-        # The failed task has printed why the upgrade has stopped.
-        for text in work_report.action_lines(report, failures=report["good"]):
-            self.report.say(text, "yellow")
-        for text in report["outstanding"]:
-            self.report.say(f"  Not in effect: {text}", "yellow")
-        for text in (*journal.get("owed", ()), *journal.get("differences", ()), *journal.get("removed", ())):
-            self.report.say(f"  {text}", "yellow")
-        if report["thin_space"]:
-            self.report.say(f"  {report['thin_space']['text']}")
-        for text in work_report.done_lines(report, guests=report["good"]):
-            self.report.say(text)
-        for text in report["balance"]:
-            self.report.say(f"  {text}")
-        for text in report["canary"]:
-            self.report.say(text)
         self._write(report, journal["plan"])
-        return {key: report[key] for key in ("title", "answer", "totals", "good", "outstanding", "load", "thin_space")}
+        keys = ("title", "answer", "totals", "good", "outstanding", "load", "thin_space")
+        return {key: report[key] for key in keys} | {"lines": [list(line) for line in _report_lines(report, journal)]}
 
     def _write(self, report: Mapping[str, Any], plan: Mapping[str, Any]) -> None:
         for path in self.variables["reports"]:
@@ -96,3 +78,25 @@ class UpgradeTerminal:
             except Invalid as problem:
                 # Good work does not fail because the disk is full now.
                 Display().warning(problem.message)
+
+
+def _report_lines(report: Mapping[str, Any], journal: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
+    yield "", None
+    yield f"{report['title']}: {report['headline']}", None
+    if journal["paused"]:
+        yield journal["paused"], None
+    # The failed task has printed why the upgrade has stopped.
+    for text in work_report.action_lines(report, failures=report["good"]):
+        yield text, "yellow"
+    for text in report["outstanding"]:
+        yield f"  Not in effect: {text}", "yellow"
+    for text in (*journal.get("owed", ()), *journal.get("differences", ()), *journal.get("removed", ())):
+        yield f"  {text}", "yellow"
+    if report["thin_space"]:
+        yield f"  {report['thin_space']['text']}", None
+    for text in work_report.done_lines(report, guests=report["good"]):
+        yield text, None
+    for text in report["balance"]:
+        yield f"  {text}", None
+    for text in report["canary"]:
+        yield text, None

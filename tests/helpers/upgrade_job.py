@@ -39,8 +39,8 @@ DEFAULTS = {
     name.removeprefix("rolling_upgrade_"): value
     for name, value in yaml.safe_load((ROLE / "defaults/main.yml").read_text()).items()
 }
-ROUND = yaml.safe_load((ROLE / "tasks/upgrade_round.yml").read_text())[1]["block"]
-AT_END = re.findall(r"'(\w+)'", re.search(r"\['qemu'.*?\]", (ROLE / "tasks/upgrade_waiting.yml").read_text())[0])
+LISTS = yaml.safe_load((ROLE / "vars/main.yml").read_text())
+ROUND, AT_END = LISTS["rolling_upgrade_round_steps"], LISTS["rolling_upgrade_purposes"]
 TASK_S = 1.0
 """What Ansible needs to start a task."""
 _NUMBERS = itertools.count(1)
@@ -132,7 +132,8 @@ class Job(Report):
             if name not in needs:
                 self.step("checklist", name, needs=self.variables["needs"])
         rounds = self.step("plan", needs=needs | self.variables["needs"])["rounds"]
-        self._catch_up()
+        if self.looked.get("resumes", True):
+            self._catch_up()
         for _round in range(rounds):
             self._round()
         for purpose in AT_END:
@@ -150,13 +151,14 @@ class Job(Report):
 
     def _round(self):
         nodes = [step["node"] for step in self.step("begin_round")["steps"]]
-        for task in ROUND if nodes else ():
-            for node in nodes if "loop" in task else [None]:
-                if "vars" in task:
-                    self._hook(task["vars"]["rolling_upgrade_hook"], node)
-                elif "when" not in task or task["when"].split("'")[1] in self.looked["hooks"]:
-                    self.step(task["pve.mobility.upgrade_step"]["step"], node)
+        for row in ROUND if nodes else ():
+            for node in nodes if row.get("each_node") or "step" not in row else [None]:
+                if "step" not in row:
+                    self._hook(row["hook"], node)
+                elif "hook" not in row or row["hook"] in self.looked["hooks"]:
+                    self.step(row["step"], node)
         if nodes:
+            self.step("end_round")
             self._moves("round")
 
     def _moves(self, purpose):

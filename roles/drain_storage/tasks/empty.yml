@@ -10,11 +10,23 @@
     quiet: true
   when: drain_storage_until | length > 0
 
+- name: Find the nodes that the limit leaves
+  pve.mobility.node_hosts_info:
+  register: drain_storage_inventory
+  when: ansible_limit is defined and not drain_storage_nodes
+
+- name: Make sure that the limit leaves a node
+  ansible.builtin.assert:
+    that: drain_storage_inventory.batch != []
+    fail_msg: With this --limit, the batch has no node. Name the nodes in drain_storage_nodes, or leave out --limit.
+    quiet: true
+  when: drain_storage_inventory.outside_limit | default({}) != {}
+
 - name: Find everything on the storage
   pve.mobility.drain_storage:
     storage: "{{ drain_storage_storage }}"
     targets: "{{ drain_storage_targets }}"
-    nodes: "{{ drain_storage_nodes }}"
+    nodes: &nodes "{{ drain_storage_inventory.batch if drain_storage_inventory.outside_limit | default({}) else drain_storage_nodes }}"
     exclude: "{{ drain_storage_exclude }}"
     bwlimit: "{{ omit if drain_storage_bwlimit | string == '0' else drain_storage_bwlimit }}"
     reserve: "{{ drain_storage_reserve }}"
@@ -34,7 +46,7 @@
   pve.mobility.drain_storage:
     storage: "{{ drain_storage_storage }}"
     targets: "{{ drain_storage_targets }}"
-    nodes: "{{ drain_storage_nodes }}"
+    nodes: *nodes
     exclude: "{{ drain_storage_exclude }}"
     parallel: "{{ drain_storage_parallel }}"
     bwlimit: "{{ omit if drain_storage_bwlimit | string == '0' else drain_storage_bwlimit }}"

@@ -14,7 +14,7 @@
   pve.mobility.node_identity_info:
     links: true
   delegate_to: "{{ item }}"
-  loop: "{{ migration_network_inventory.usable | default([]) }}"
+  loop: "{{ migration_network_usable }}"
   register: migration_network_identities
   failed_when: false
 

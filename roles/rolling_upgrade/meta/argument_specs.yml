@@ -13,9 +13,13 @@ argument_specs:
       - A node is rebooted only when new software would not run otherwise, and never when a guest runs on it.
       - Packages are installed on the shell of the nodes, which are hosts of the inventory, as root. The connection to the API
         comes from the environment, or from C(module_defaults) of the group C(pve.mobility.api).
+      - A node that was upgraded is changed, and notifies its handlers. Each host gets C(rolling_upgrade_result), with C(node),
+        C(upgraded), C(rebooted), C(before) and C(after) for itself, and C(nodes), C(remaining) and C(summary) for its batch.
     options:
       rolling_upgrade_nodes:
-        description: The only nodes to upgrade; empty for all that are online and need it.
+        description:
+          - The only nodes to upgrade; empty for all that are online and need it.
+          - If it is empty, and C(serial) or C(--limit) leaves out nodes of the play, only those of the batch are upgraded.
         type: list
         elements: str
         default: []

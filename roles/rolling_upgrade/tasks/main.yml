@@ -1,7 +1,10 @@
 ---
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
+#
+# Ansible prints every task that it skips. So this role includes the files that are due, as vars/main.yml lists them.
+# Such loops are extended: otherwise Ansible merges the lists of several clusters, and can change their order.
 - name: Work once for each cluster
-  ansible.builtin.include_tasks:
-    file: "{{ 'upgrade.yml' if ansible_play_batch | length == 1 else '../../../playbooks/tasks/once_for_cluster.yml' }}"
-  vars: {pve_role: rolling_upgrade, pve_role_tasks: upgrade.yml}
+  ansible.builtin.include_tasks: "{{ rolling_upgrade_entry }}"
+  loop: "{{ ['upgrade.yml', 'upgrade_result.yml'] if ansible_play_batch | length == 1 else ['upgrade_hosts.yml'] }}"
+  loop_control: {loop_var: rolling_upgrade_entry}

@@ -16,26 +16,15 @@
   when: rolling_upgrade_turn.due
   block:
     - name: Run the hook for {{ rolling_upgrade_node }}
-      ansible.builtin.include_tasks: "own_tasks.yml"
+      ansible.builtin.include_tasks:
+        file: "{{ rolling_upgrade_hook_file }}"
+        apply: {ignore_unreachable: false}
+      loop: "{{ rolling_upgrade_hook_files | flatten }}"
+      loop_control: {loop_var: rolling_upgrade_hook_file, extended: true, label: "{{ rolling_upgrade_hook }}"}
       vars:
         pve_tasks: "{{ lookup('ansible.builtin.vars', 'rolling_upgrade_' ~ rolling_upgrade_hook) }}"
         pve_node: "{{ rolling_upgrade_node }}"
         pve_guests: "{{ rolling_upgrade_turn.guests | default([]) }}"
-
-    - name: Record that the hook has run
-      pve.mobility.upgrade_step: {step: end_hook, node: "{{ rolling_upgrade_node }}"}
-      when: rolling_upgrade_hook == 'after_drain'
-
-    - name: Switch the package sources to Proxmox VE 9
-      pve.mobility.upgrade_step: {step: switch_sources, node: "{{ rolling_upgrade_node }}"}
-      delegate_to: "{{ rolling_upgrade_host }}"
-      register: rolling_upgrade_switched
-      when: rolling_upgrade_hook == 'install' and rolling_upgrade_leaps
-
-    - name: Install Proxmox VE 9 with the hook
-      ansible.builtin.include_tasks: own_tasks.yml
-      vars: {pve_tasks: "{{ rolling_upgrade_install }}"}
-      when: rolling_upgrade_switched.due | default(false)
   rescue:
     - name: Record the failure
       pve.mobility.upgrade_step:

@@ -10,5 +10,5 @@
 
 - name: Migrate the guests of one node after the other
   ansible.builtin.include_tasks: upgrade_batch.yml
-  loop: "{{ rolling_upgrade_batches.steps }}"
+  loop: "{{ rolling_upgrade_batches.steps | default([]) }}"
   loop_control: {loop_var: rolling_upgrade_step, label: "{{ rolling_upgrade_node }}"}

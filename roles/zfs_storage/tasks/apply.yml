@@ -16,10 +16,18 @@
   # The next task that needs the API says what is wrong with it.
   failed_when: false
 
+- name: Make sure that no disk moves on a node that the limit leaves out
+  ansible.builtin.assert:
+    that: not (zfs_storage_move_disks | bool and zfs_storage_outside)
+    fail_msg: >-
+      zfs_storage_move_disks works on the whole cluster, but --limit leaves out {{ zfs_storage_outside | join(', ') }}.
+      Leave out --limit, or zfs_storage_move_disks.
+    quiet: true
+
 - name: Identify the nodes of the hosts
   pve.mobility.node_identity_info:
   delegate_to: "{{ item }}"
-  loop: "{{ zfs_storage_inventory.usable | default([]) }}"
+  loop: "{{ zfs_storage_usable }}"
   register: zfs_storage_identities
   failed_when: false
 
@@ -35,7 +43,7 @@
   pve.mobility.zfs_info:
     snapshots: none
   delegate_to: "{{ item }}"
-  loop: "{{ zfs_storage_inventory.usable | default([]) }}"
+  loop: "{{ zfs_storage_usable }}"
   register: zfs_storage_shell
 
 - name: Compare the cluster with the standard
@@ -121,7 +129,9 @@
       All findings and their remedies are shown above.
     quiet: true
   vars:
-    zfs_storage_bad: "{{ zfs_storage_findings | pve.mobility.failing(zfs_storage_fail_on, zfs_storage_accept + zfs_storage_repairable) }}"
+    zfs_storage_bad: "{{ zfs_storage_own_findings | pve.mobility.failing(zfs_storage_fail_on, zfs_storage_accept + zfs_storage_repairable) }}"
+    zfs_storage_own_findings: "{{ zfs_storage_findings | reject('in', zfs_storage_of_others) }}"
+    zfs_storage_of_others: "{{ zfs_storage_findings | selectattr('node', 'defined') | selectattr('node', 'in', zfs_storage_outside) }}"
     # With --check, what the role repairs is still there.
     zfs_storage_repairable: "{{ (zfs_storage_definitions + zfs_storage_ids) if ansible_check_mode else [] }}"
     zfs_storage_definitions: "{{ ['storage-drift', 'storage-undefined'] if zfs_storage_repair | bool or zfs_storage_move_disks | bool else [] }}"

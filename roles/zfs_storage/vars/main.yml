@@ -5,3 +5,7 @@
 # Storages that the standard does not name only count with zfs_storage_move_disks.
 zfs_storage_to_move: "{{ zfs_storage_result.plan if zfs_storage_move_disks | bool else zfs_storage_result.required }}"
 zfs_storage_findings: "{{ zfs_storage_result.findings + (zfs_storage_result.unlisted.findings if zfs_storage_move_disks | bool else []) }}"
+
+# The nodes that --limit leaves out, with their hosts, and the hosts that the role may use.
+zfs_storage_outside: "{{ zfs_storage_inventory.outside_limit | default({}) }}"
+zfs_storage_usable: "{{ zfs_storage_inventory.usable | default([]) | reject('in', zfs_storage_outside.values()) }}"

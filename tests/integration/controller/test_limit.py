@@ -85,3 +85,24 @@ def test_a_limit_in_a_playbook_of_the_user_skips_the_imported_play(site):
     site.forget()
     ok(site.run(site.write("site.yml", [{"import_playbook": "pve.mobility.rolling_upgrade"}]), "--limit", "pve2"))
     assert site.lab.requests() == []
+
+
+def limited(site, role, **variables):
+    play = {"hosts": "pve_nodes", "gather_facts": False, "vars": variables, "roles": [f"pve.mobility.{role}"]}
+    return site.run(site.write("play.yml", [play]), "--limit", "pve2")
+
+
+@pytest.mark.long
+def test_storage_roles_leave_the_other_nodes_alone(tmp_path):
+    storages = {name: {"type": "zfspool", "pool": name} for name in ("old", "tank")}
+    guests = {100 + number: {"node": f"pve{number}", "disk": "old:1G"} for number in (1, 2)}
+    with running_lab({"nodes": ["pve1", "pve2"], "storages": storages, "guests": guests}) as lab:
+        site = Site(lab, tmp_path)
+        standard = {"zfs_storage_standard": {"new": {"pool": "tank/new"}}, "zfs_storage_create_datasets": True}
+        assert "--limit leaves out pve1" in limited(site, "zfs_storage", **standard, zfs_storage_move_disks=True)
+        assert lab.writes() == []
+        ok(limited(site, "zfs_storage", **standard))
+        assert lab.api("/storage/new")["nodes"] == "pve2"
+        ok(limited(site, "drain_storage", drain_storage_storage="old", drain_storage_targets=["tank"]))
+        assert lab.api("/nodes/pve1/qemu/101/config")["scsi0"].startswith("old:")
+        assert lab.api("/nodes/pve2/qemu/102/config")["scsi0"].startswith("tank:")

@@ -16,6 +16,7 @@ from ...common.spelling import suggest_name
 from ...inputs.guests import as_words
 from ...model.software.hypervisor import Versions
 from ...planning.placement.budgets import parse_max_down
+from ...planning.upgrade.play_batch import PlayBatch
 from ...planning.upgrade.policy import UpgradePolicy
 from ...planning.upgrade.progress import Reboot, UpgradeChoices
 from ...work.stores import state_folder
@@ -49,6 +50,7 @@ class UpgradeRequest:
     :ivar explicit: the names of the variables that are extra variables of this run.
     :ivar versions: the package versions from the user's file.
     :ivar newest: whether to ignore the versions that earlier runs have fixed (``versions=newest``).
+    :ivar batch: the batch of the play, if that has chosen the nodes.
     """
 
     options: Mapping[str, Any]
@@ -74,6 +76,7 @@ class UpgradeRequest:
     back_timeout: float
     settle_timeout: float
     backup_timeout: float
+    batch: PlayBatch | None = None
 
     def options_for(self, choices: UpgradeChoices) -> dict[str, Any]:
         """Return the options with what an earlier run has chosen."""

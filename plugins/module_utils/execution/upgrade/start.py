@@ -29,6 +29,7 @@ from ...planning.placement.refusal import plan_refusal_message
 from ...planning.preflight import check_cluster
 from ...planning.upgrade.onboot import with_onboot
 from ...planning.upgrade.planner import plan_upgrade
+from ...planning.upgrade.play_batch import reason_to_wait
 from ...planning.upgrade.policy import UpgradePolicy
 from ...planning.upgrade.progress import NodeProgress, NodeStep, Reboot, UpgradeProgress
 from ...planning.upgrade.window import WindowForecast
@@ -91,10 +92,17 @@ def gather_role_facts(task: UpgradeTask) -> dict[str, Any]:
     waiting = found.progress.waiting if found else selected
     opened = found.progress.open if found else []
     nodes = list(found.progress.nodes) if found else selected
+    skip_reason = ""
+    if found is not None and task.request.batch is not None:
+        skip_reason = reason_to_wait(task.request.batch, found.progress)
+        waiting = [name for name in waiting if name in selected]
+        nodes = selected
     needs = task.request.policy(choices, task.request.needs).needs
     idle = {name for name, row in needs.items() if not (row.upgrade or row.reboot)}
     return {
         "began": began,
+        "resumes": found is not None,
+        "left_alone": skip_reason,
         "journal": str(task.journal_path),
         "hooks": list(task.request.hooks),
         "waiting": [name for name in waiting if name in online and name not in idle],
@@ -168,8 +176,9 @@ def _find_with_versions(task: UpgradeTask) -> UnfinishedUpgrade | None:
 
 def _new_upgrade(task: UpgradeTask) -> UnfinishedUpgrade:
     request = task.request
+    inherited = request.batch.versions if request.batch else {}
     return UnfinishedUpgrade(
-        UpgradeProgress(uuid.uuid4().hex[:12], {}, request.choices, versions=dict(request.versions))
+        UpgradeProgress(uuid.uuid4().hex[:12], {}, request.choices, versions={**inherited, **request.versions})
     )
 
 
@@ -229,7 +238,7 @@ def plan(task: UpgradeTask, operator: Operator, needs: Mapping[str, Any], began:
             f"This check counts from now until {task.request.start_until.strip()}. To see how far tonight's window"
             " reaches, say when it begins, such as check_from=22:00."
         )
-    result = {"reach": reached, "rounds": 0}
+    result = {"reach": reached, "later": outlook.later, "rounds": 0}
     # An upgrade without waiting nodes may still have guests to move.
     only_moves = not made.nodes and bool(made.moves)
     only_finishing = found is not None and not made.nodes
@@ -263,6 +272,8 @@ def _make_plan(
     if may_move:
         state = with_link_speeds(task.session, state)
     state = after_temporary_tasks(state).with_least_memory(planned_memory([debts]))
+    if batch := task.request.batch:
+        state = state.with_least_memory({int(vmid): size * 2**20 for vmid, size in batch.memory_mib.items()})
     if "backups" not in task.request.accept_checks:
         state = replace(state, tasks=tuple(row for row in state.tasks if row.type != "vzdump"))
     wanted = _needs_for_planner(task, earlier, state, needs)
@@ -277,6 +288,8 @@ def _make_plan(
     new_plan = with_onboot(plan_upgrade(state, policy, away), state, choices.keep_stopped)
     _require_ceph_ready(task, new_plan)
     targets = filter(None, (needs.get(name, {}).get("target_version") for name in new_plan.nodes))
+    if batch is not None:
+        new_plan = replace(new_plan, left=tuple(item for item in new_plan.left if item.node in batch.nodes))
     new_plan = replace(
         new_plan,
         goal=max(targets, key=version_sort_key, default=new_plan.goal),

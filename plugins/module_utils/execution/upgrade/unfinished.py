@@ -82,6 +82,9 @@ def find_unfinished(task: UpgradeTask) -> UnfinishedUpgrade | None:
 def _apply_choices(task: UpgradeTask, progress: UpgradeProgress) -> None:
     """Merge the options of this run into the choices of the resumed upgrade."""
     given = removed.without_removed_nodes(task.request.choices, progress)
+    if task.request.batch is not None:
+        # The other nodes that are waiting get upgrades of their own, in their batches.
+        progress.choices = replace(progress.choices, nodes=given.nodes)
     try:
         progress.choices = resumed_choices(progress.choices, given, task.request.explicit)
     except Invalid as problem:

@@ -66,6 +66,8 @@ def _origin(progress: UpgradeProgress, has_file: bool) -> tuple[str, str]:
             installed = progress.nodes[name].versions
             if installed and not has_file and not differing_versions(installed, progress.versions):
                 return f"the versions that {name} has got", f"to match {name}"
+        if not has_file and not progress.nodes:
+            return "the versions that earlier batches have got", "to match earlier batches"
         return "the versions of the file", "by the file of versions"
     if goal := progress.choices.goal:
         return f"the versions for goal={goal}", f"by goal={goal}"

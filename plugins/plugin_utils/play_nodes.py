@@ -1,0 +1,71 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Which nodes the user's play is for, and which of them ``serial`` and ``--limit`` leave to a role."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+from ansible import context
+from ansible.constants import LOCALHOST
+
+from ..module_utils.api.session import Session
+from .action import ROLES
+from .inventory_action import InventoryAction
+from .play_hosts import matching
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PlayNodes:
+    """The nodes of one cluster in a play. All is empty if the play is for none of them, such as one for localhost.
+
+    :ivar of_batch: by host, the nodes of the current batch that have not failed.
+    :ivar others: the nodes of the other batches that have not failed.
+    :ivar outside_limit: the host of each node that ``--limit`` leaves out.
+    :ivar is_partial: whether the batch or the limit leaves out a node.
+    :ivar has_other_batches: whether the play also runs for nodes that are not in this batch.
+    """
+
+    of_batch: Mapping[str, str] = field(default_factory=dict)
+    others: tuple[str, ...] = ()
+    outside_limit: Mapping[str, str] = field(default_factory=dict)
+    is_partial: bool = False
+    has_other_batches: bool = False
+
+
+def read_play_nodes(action: InventoryAction, session: Session, main_hosts: Mapping[str, str]) -> PlayNodes:
+    """Compare the hosts of the task's play with the nodes of its cluster.
+
+    :param main_hosts: by node, the host to which its tasks are delegated.
+    """
+    if action.playbook.parent == ROLES.with_name("playbooks"):
+        # There, a host stands for its cluster, and a limit is checked before a role runs.
+        return PlayNodes()
+    if not main_hosts:
+        return PlayNodes()
+    variables, play = action._vars, action._task.get_play()
+    groups, running, batch = variables["groups"], variables["ansible_play_hosts_all"], variables["ansible_play_batch"]
+    in_play, allowed = set(running), set(groups["all"])
+    if limit := context.CLIARGS.get("subset"):
+        in_play.update(matching(action._templar.template(play.hosts), groups, action._loader))
+        allowed = set(matching("all", groups, action._loader, limit))
+    if in_play.issubset(LOCALHOST):
+        return PlayNodes()
+    nodes, outside_limit = {}, {}
+    for node, main_host in main_hosts.items():
+        hosts = action._shell.hosts_among(session, node, in_play, main_host)
+        nodes |= dict.fromkeys(hosts, node)
+        if main_host in groups["all"] and allowed.isdisjoint(hosts or [main_host]):
+            outside_limit[node] = main_host
+    if not nodes:
+        return PlayNodes()
+    of_batch = {host: nodes[host] for host in batch if host in nodes}
+    others = [host for host in running if host in nodes and host not in batch] if play.serial else []
+    return PlayNodes(
+        of_batch=of_batch,
+        others=tuple(nodes[host] for host in others if host in variables["ansible_play_hosts"]),
+        outside_limit=outside_limit,
+        is_partial=bool(outside_limit) or set(of_batch.values()) != set(nodes.values()),
+        has_other_batches=bool(others),
+    )

@@ -1,0 +1,60 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What the tasks of the role ``rolling_upgrade`` loop over, and what the role returns for each host."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from typing import Any
+
+Row = Mapping[str, Any]
+
+
+def parts_of_round(listed: Iterable[Row], nodes: Sequence[Row], hooks: Collection[str]) -> list[dict[str, Any]]:
+    """Return the files of tasks that a round includes: one for each hook and node, and one for the steps in between.
+
+    :param listed: ``rolling_upgrade_round_steps``.
+    :param nodes: ``rolling_upgrade_step`` of each node of the round.
+    """
+    parts: list[dict[str, Any]] = []
+    for row in listed if nodes else ():
+        if "hook" in row and row["hook"] not in hooks:
+            continue
+        if "step" not in row:
+            parts += [{"file": "upgrade_hook.yml", "name": row["hook"], "step": node} for node in nodes]
+            continue
+        if not parts or "calls" not in parts[-1]:
+            parts.append({"file": "upgrade_steps.yml", "name": row["step"], "calls": []})
+        names = [node["node"] for node in nodes] if row.get("each_node") else [""]
+        parts[-1]["calls"] += [{"step": row["step"], "node": name} for name in names]
+    return parts
+
+
+def upgraded_nodes(journal: Row) -> dict[str, dict[str, Any]]:
+    """Return the versions of each node that this run has finished, and whether it has rebooted."""
+    found = {}
+    for name in journal["started"]:
+        row = journal["nodes"].get(name, {})
+        if row.get("state") == "done":
+            found[name] = {key: row[key] for key in ("before", "after", "rebooted")}
+    return found
+
+
+def result_of_host(node: str, upgraded: Mapping[str, Row], reported: Row) -> dict[str, Any]:
+    """Return ``rolling_upgrade_result``.
+
+    :param node: the node that the host is; empty if it is none.
+    :param reported: the result of the step that has closed the run.
+    """
+    own = upgraded.get(node, {})
+    return {
+        "changed": node in upgraded,
+        "node": node,
+        "upgraded": node in upgraded,
+        "rebooted": own.get("rebooted", False),
+        "before": own.get("before", ""),
+        "after": own.get("after", ""),
+        "nodes": list(upgraded),
+        "remaining": reported.get("remaining", []),
+        "summary": reported.get("answer", "No node was upgraded."),
+    }
