@@ -10,3 +10,4 @@ bugfixes:
   - >-
     drain_storage, migration_network and zfs_storage roles - obey ``--limit`` in a play for nodes. They moved disks, measured
     and created datasets on the other nodes too. ``zfs_storage_move_disks`` refuses such a limit.
+  - roles - work in each batch of ``serial``. A second batch with several hosts took the result of the first.

@@ -46,7 +46,7 @@ class ActionModule(InventoryAction):
         return str(self._vars["inventory_hostname"])
 
     def _key(self, *parts: str) -> str:
-        """Return the name of a mark that belongs to this call of the role, in this batch of hosts."""
+        """Return the name of a mark that belongs to this call of the role."""
         # A task that no role has included takes its turn for the whole play.
         call = self._task.get_first_parent_include() or self._task.get_play()
         return "\n".join([call._uuid, *parts])
@@ -54,6 +54,9 @@ class ActionModule(InventoryAction):
     def _choose_leader(self, role: str) -> str:
         request = self._request(role)
         leader = self._host if request is None else claim(self._key("request", request), self._host)
+        while request is not None and leader not in self._vars["ansible_play_batch"]:
+            # That host has worked for an earlier batch of serial.
+            leader = claim(self._key("request", request, leader), self._host)
         return claim(self._key("leader", self._host), leader)
 
     def _request(self, role: str) -> str | None:
