@@ -51,6 +51,7 @@ from .commands import with_run_arguments
 from .extra_vars import cut_message, uncut
 from .internals import require_internals
 from .inventory_rehearsal import require_confined
+from .keepalive import keep_alive
 from .reports import lists as list_report
 from .reports import maintenance as work_report
 from .reports import page
@@ -99,12 +100,14 @@ class ClusterAccess:
     :ivar reason_to_use_host: why its module runs on its host instead.
     :ivar stays_on_host: the user has asked for that.
     :ivar credentials: the names of the options and variables that have set its account.
+    :ivar api_error: why the controller cannot use the API, if that is the reason to use the host.
     """
 
     login: Connection | MobilityError | None = None
     reason_to_use_host: str | None = None
     stays_on_host: bool = False
     credentials: tuple[str, ...] = ()
+    api_error: MobilityError | None = None
 
 
 class Action(ActionBase):
@@ -318,6 +321,9 @@ class Action(ActionBase):
             found = self.ordinary(f"pve.mobility.{name}", arguments)
             for line in found.pop("trace_lines", ()):
                 self._show_trace(line)
+            if self._access.api_error and "missing_package" in (found.get("failure") or {}):
+                # The host was only a way around that error.
+                return failure_result(self._access.api_error, Writes())
             if found.get("failed") and not found.get("changed") and self._is_elsewhere_by_choice():
                 host = self._task.delegate_to or self._vars["inventory_hostname"]
                 found["msg"] = f"{found.get('msg', '')} The task has run on {host}, because {self._reason_to_use_host}."
@@ -443,6 +449,7 @@ class Action(ActionBase):
 
     def ordinary(self, name: str, arguments: dict[str, Any]) -> dict[str, Any]:
         """Return the result of a module that Ansible packs and starts where the task runs."""
+        keep_alive(self._connection)
         # Ansible would run it in the folder of the playbook, which may be that of the installed collection.
         folder = self._loader.get_basedir()
         self._loader.set_basedir(os.getcwd())

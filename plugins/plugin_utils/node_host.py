@@ -12,6 +12,7 @@ from ansible.errors import AnsibleConnectionFailure, AnsibleError
 from ..module_utils.api.errors import MobilityError, NodeUnreachable
 from ..module_utils.api.rehearsal import is_rehearsal, not_simulated_error
 from ..module_utils.execution.node.host import Output, ScriptHost
+from .keepalive import keep_alive
 
 
 def host_of(action: Any) -> ScriptHost:
@@ -30,6 +31,7 @@ def host_of(action: Any) -> ScriptHost:
                 "import posix, sys; posix.execv(sys.argv[1], sys.argv[1:])",
                 *command,
             ]
+        keep_alive(action._connection)
         try:
             # A module would fail while Python is being upgraded, or when the disk is full.
             line = f"{_environment(action)} {shlex.join(command)}"

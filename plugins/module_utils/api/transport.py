@@ -73,7 +73,8 @@ class Transport:
         if not HAS_PROXMOXER:
             raise Invalid(
                 "The Python packages proxmoxer and requests are required where the module runs: pip install"
-                " proxmoxer requests."
+                " proxmoxer requests.",
+                missing_package="proxmoxer",
             )
         require_simulated(host)
         self.connection = connection

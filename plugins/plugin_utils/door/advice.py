@@ -27,7 +27,7 @@ _BY_TOKEN = (
 )
 _PLAIN_OF_PLAYBOOKS = ("auto", "disk", "guest", "guests", "node", "nodes", "pinned", "report", "storage", "target")
 _PLAIN = ("pve_api_host", "pve_api_user", "pve_hosts", "ansible_user", "ansible_become")
-_PLAIN_SSH = re.compile(r"(\s*(-C|-o\s*Control\w+=\S+))*\s*")
+_PLAIN_SSH = re.compile(r"(\s*(-C|-o\s*(Control|ServerAlive)\w+=\S+))*\s*")
 
 
 def advice_for(error: MobilityError, said: Said, hosts: Hosts) -> str:

@@ -59,8 +59,14 @@ def _open(action: Action, said: Said, hosts: Hosts) -> ClusterAccess:
         raise
     if way.root_through:
         return ClusterAccess(login=seen.login.connection(way.root_through))
+    if seen.api_error and not (said.play_has_credentials or said.can_use_pvesh or seen.place_has_connection()):
+        # The credentials of the shell do not reach the host.
+        return ClusterAccess(login=seen.api_error)
     if way.reason_to_use_host is not None:
         log.info("the task runs on its host, because %s", way.reason_to_use_host)
     return ClusterAccess(
-        reason_to_use_host=way.reason_to_use_host, stays_on_host=said.stays_on_host, credentials=said.credentials
+        reason_to_use_host=way.reason_to_use_host,
+        stays_on_host=said.stays_on_host,
+        credentials=said.credentials,
+        api_error=seen.api_error,
     )

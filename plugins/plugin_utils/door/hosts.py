@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import re
 import socket
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from functools import cached_property
 from typing import Any
 
@@ -16,10 +16,11 @@ from ansible.errors import AnsibleError
 from ansible.module_utils.parsing.convert_bool import boolean
 
 from ...module_utils.api.connection import CREDENTIALS, with_port
+from ...module_utils.common.grouped import group_by_key
 from ...module_utils.common.ignoring import ignoring
 from ..action import Action
 from ..delegation import address_of, logins_of
-from ..node_groups import guests_of, is_named_like_node, likely_nodes
+from ..node_groups import guessed_nodes, guests_of, is_named_like_node, likely_nodes
 
 LOOPBACK = ("localhost", "127.0.0.1", "::1")
 _SSH_ARGUMENTS = ("ansible_ssh_args", "ansible_ssh_common_args", "ansible_ssh_extra_args")
@@ -48,6 +49,20 @@ class Hosts:
         """The hosts that may be nodes."""
         guests = guests_of(self.groups)
         return [host for host in self.everybody if host not in LOOPBACK and host not in guests]
+
+    def next_to_try(self, failed: Collection[str], asked: Collection[str]) -> str:
+        """Return the host to advise after these have given no login; empty if none is left.
+
+        A run does not know what earlier runs have advised. So the hosts have one order, and advice only goes forward.
+        """
+        # Two inventories can list a node under two names, of which only one works.
+        by_name = group_by_key((short_name(host), host) for host in self.machines)
+        order: list[str] = []
+        for host in (*self.likely_nodes, *guessed_nodes(self.groups)):
+            order += [host, *by_name.get(short_name(host), ())]
+        order = list(dict.fromkeys(order))
+        start = max((order.index(host) for host in failed if host in order), default=0)
+        return next((host for host in order[start:] if host not in asked), "")
 
     def variables(self, host: str) -> Mapping[str, Any]:
         # A task can be delegated to a host that the inventory lacks.

@@ -154,9 +154,11 @@ class InventoryLogin:
                 return peer, login
             remedy = remedy or f"To work on {login.cluster_name} without it, add -e pve_api_host={peer}."
         error = self._error_of(chosen)
-        others = [host for host in self._hosts.likely_nodes if host not in self._shells.answers]
-        if others and not remedy:
-            remedy = f"To work on the cluster of {others[0]} without it, add -e pve_api_host={others[0]}."
+        other = self._hosts.next_to_try(chosen, self._shells.answers)
+        if other and not remedy:
+            remedy = f"To work on the cluster of {other} without it, add -e pve_api_host={other}."
+        elif not remedy and not self._shells.answers.keys() >= set(self._hosts.likely_nodes):
+            remedy = "If SSH reaches another node of its cluster, name that one in pve_api_host."
         # The other errors end with their own remedy, which may be a command to paste.
         if remedy and error in self._shells.errors.values():
             error.message += f" {remedy}"
@@ -253,10 +255,9 @@ class InventoryLogin:
                 if isinstance(error, PermissionDenied) and (words := self._hosts.words_to_become_root(host)):
                     return PermissionDenied(f"{error.message} {run_with(words)}")
                 return error
-        others = [host for host in self._hosts.likely_nodes if host not in self._shells.answers]
         problem = f"{hosts[0]} is not a node of the Proxmox VE cluster"
-        if others:
-            return Invalid(f"{problem}. If {others[0]} is one, name that. {work_through(others[0], self._hosts)}")
+        if other := self._hosts.next_to_try(hosts, self._shells.answers):
+            return Invalid(f"{problem}. If {other} is one, name that. {work_through(other, self._hosts)}")
         return Invalid(f"{problem}: name a node in pve_api_host, or put the nodes into the group pve_nodes.")
 
     # ------------------------------------------------ addresses

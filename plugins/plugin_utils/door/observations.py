@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shlex
 from collections.abc import Mapping, Sequence
 from contextlib import closing
@@ -21,7 +22,9 @@ from ...module_utils.api.errors import Conflict, Invalid, MobilityError, NodeUnr
 from ...module_utils.api.session import Session
 from ...module_utils.api.transport import HAS_PROXMOXER
 from ...module_utils.common.ignoring import ignoring, log_ignored
+from ...module_utils.execution.node.identity import NotRoot
 from ..action import Action
+from ..delegation import connect, logins_of
 from ..inventory_shell import InventoryShell
 from ..node_groups import NODE_GROUPS, guessed_nodes
 from ..node_host import host_of
@@ -31,9 +34,15 @@ from .hosts import LOOPBACK, Hosts, resolve, short_name
 from .login import InventoryLogin
 from .shells import Shells, probe_lines
 
+_SERVED_CERTIFICATE = "timeout 10 openssl s_client -connect localhost:8006 | openssl x509 -noout -fingerprint -sha256"
+"""A line for any user's shell on a node. It prints the fingerprint of the certificate of the node's own API."""
+
 
 class Observations:
-    """What the hosts and the API answer one task. ``Seen`` describes the methods."""
+    """What the hosts and the API answer one task. ``Seen`` describes the methods.
+
+    :ivar api_error: why the controller could not use the API, if it has tried.
+    """
 
     def __init__(self, action: Action, options: Mapping[str, Any], said: Said, hosts: Hosts) -> None:
         self._action = action
@@ -41,6 +50,7 @@ class Observations:
         self._said = said
         self._hosts = hosts
         self._shells = Shells(action, said, hosts)
+        self.api_error: MobilityError | None = None
 
     @cached_property
     def login(self) -> InventoryLogin:
@@ -124,12 +134,11 @@ class Observations:
     def api_problem(self) -> str | None:
         try:
             self._session.get("/version")
-        except NodeUnreachable as error:
-            log_ignored(error)
-            return f"the controller does not reach the API ({error.message.rstrip('.')})"
         except MobilityError as error:
             log_ignored(error)
-            return f"the controller cannot use the API ({error.message.rstrip('.')})"
+            self.api_error = error
+            verb = "does not reach" if isinstance(error, NodeUnreachable) else "cannot use"
+            return f"the controller {verb} the API ({error.message.rstrip('.')})"
         return None
 
     def is_named_as_node(self, host: str) -> bool:
@@ -172,12 +181,45 @@ class Observations:
                     shell.log_in(self._session, host)
         except Conflict:
             return HostKind.FOREIGN
+        except NotRoot:
+            return self._compare_without_root(host, is_place=is_place)
         except Invalid:
             return HostKind.NO_NODE
         except (AnsibleError, MobilityError) as error:
             log_ignored(error)
             return HostKind.SILENT
         return HostKind.NODE
+
+    def _compare_without_root(self, host: str, *, is_place: bool) -> HostKind:
+        """Compare a node with the cluster by the certificate that it serves, or else by its address."""
+        shown = self._served_fingerprint(host, is_place=is_place)
+        if shown:
+            is_known = any(row.get("ssl_fingerprint") == shown for row in self._session.get("/nodes"))
+            return HostKind.NODE if is_known else HostKind.FOREIGN
+        addresses = {address for api_host in self._said.api_hosts for address in resolve(api_host)}
+        with ignoring(PermissionDenied):
+            addresses.update(row["ip"] for row in self._session.get("/cluster/status") if "ip" in row)
+        # Ports of this machine can be tunnels to several clusters.
+        addresses.difference_update(LOOPBACK)
+        has_address = not self._hosts.resolve(host).isdisjoint(addresses) and not self._hosts.route(host)
+        if has_address or self._hosts.api_host(host) in self._said.api_hosts or not self._said.shell_variable:
+            return HostKind.NODE
+        raise Conflict(
+            f"{host} is a node, and may be of another cluster than {self._said.shell_variable} names. Add become, so"
+            " that it can be compared, or set pve_api_host in the play or the inventory."
+        )
+
+    def _served_fingerprint(self, host: str, *, is_place: bool) -> str:
+        output = ""
+        with ignoring(AnsibleError, MobilityError):
+            if is_place:
+                output = host_of(self._action).run_line(_SERVED_CERTIFICATE).text
+            else:
+                action = connect(self._action, host, logins_of(self._action, host)[0])
+                with closing(action._connection):
+                    output = host_of(action).run_line(_SERVED_CERTIFICATE).text
+        found = re.search("=([0-9A-F:]{95})", output)
+        return found[1] if found else ""
 
     def _key(self, *parts: str) -> str:
         # Runs that one program forks share Ansible's temporary folder.

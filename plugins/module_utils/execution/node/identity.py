@@ -20,6 +20,10 @@ WHO_ARE_YOU = (
 """A line for root's shell on a node. It prints the node's name, and the fingerprints of the CA and its certificate."""
 
 
+class NotRoot(Invalid):
+    """The host is a node, but the user of its shell may not read ``/etc/pve``."""
+
+
 def ca_fingerprint(certificates: Iterable[Mapping[str, Any]] | None) -> str | None:
     """Return the fingerprint of the cluster's CA from the answer to :data:`CERTIFICATES`."""
     return next((str(row["fingerprint"]) for row in certificates or () if row["filename"] == "pve-root-ca.pem"), None)
@@ -34,7 +38,8 @@ def identify_node(session: Session, host: str, said: str, wanted: str | None) ->
     name = said.partition("\n")[0].partition(".")[0]
     shown = re.findall("=([0-9A-F:]{95})", said)
     if len(shown) != 2:
-        raise Invalid(f"{host} is not a Proxmox VE node, or Ansible is not root there. Correct the inventory.")
+        error = NotRoot if "/etc/pve/" in said and "Permission denied" in said else Invalid
+        raise error(f"{host} is not a Proxmox VE node, or Ansible is not root there. Correct the inventory.")
     nodes = {row["node"]: row.get("ssl_fingerprint") for row in session.get("/nodes")}
     if shown != [ca_fingerprint(session.get(CERTIFICATES)), nodes.get(name)]:
         raise Conflict(f"{host} is the node {name} of another cluster. Correct the inventory or api_host.")
