@@ -18,9 +18,18 @@ from pve_lab.cluster_file import load
 from pve_lab.rehearsal.confinement import PLUGIN_FILE, plugin_text
 
 _FIXED = Path(__file__).with_name("scenario_files")
+_OWN_PLAY = """\
+# To test your own play, put it here instead. The nodes of the copy are in the group pve_nodes:
+#
+# - name: Set the standards of the cluster
+#   hosts: pve_nodes
+#   gather_facts: false
+#   vars_files: [{file}]
+#   roles: [pve.mobility.zfs_storage, pve.mobility.migration_network]
+"""
 _PLAYBOOK = """\
 ---
-- name: {name}
+{comment}- name: {name}
   ansible.builtin.import_playbook: pve.mobility.{playbook}
   vars:
     file: "{{{{ lookup('ansible.builtin.env', 'MOLECULE_SCENARIO_DIRECTORY') }}}}/{{{{ scenario_file }}}}"
@@ -57,8 +66,12 @@ def _files(document: dict[str, Any], file: str) -> dict[str, str]:
     files[PLUGIN_FILE] = plugin_text(required=True)
     quoted = json.dumps(file, ensure_ascii=False)
     allow = "    allow: [moves, stops, removals]\n"
-    files["converge.yml"] = _PLAYBOOK.format(name="Repair the copy", playbook="apply", file=quoted, more=allow)
-    files["verify.yml"] = _PLAYBOOK.format(name="Check the copy for drift", playbook="drift", file=quoted, more="")
+    files["converge.yml"] = _PLAYBOOK.format(
+        name="Repair the copy", playbook="apply", file=quoted, more=allow, comment=_OWN_PLAY.format(file=quoted)
+    )
+    files["verify.yml"] = _PLAYBOOK.format(
+        name="Check the copy for drift", playbook="drift", file=quoted, more="", comment=""
+    )
     files["lab.yml"] = yaml.safe_dump(
         document, sort_keys=False, default_flow_style=None, width=120, allow_unicode=True, explicit_start=True
     )

@@ -5,20 +5,63 @@
 from __future__ import annotations
 
 import json
+import os
+import re
 import subprocess
+from textwrap import dedent
 
 import pytest
+import yaml
 
 from pve_lab.__main__ import main
 from tests.helpers.adhoc import call
 from tests.helpers.harness import HUNG, controller, play, running_lab
+from tools.area import CHECKOUT
 
 CLUSTER = {
     "nodes": ["pve1", "pve2"],
     "storages": {"tank": {"type": "zfspool", "pool": "tank"}},
     "guests": {100: {"node": "pve1", "name": "db", "memory": "512M", "disk": "tank:1G"}},
 }
+WITHOUT_TANK = {"storages": {"other": {"type": "zfspool", "pool": "tank/other"}}, "guests": {}}
 FIX = "pve_placement: [{name: licence, guests: [db], nodes: [pve2], strict: true}]\n"
+
+
+def molecule_test(tmp_path, environment):
+    environment = environment | {
+        "NO_COLOR": "1",
+        "HOME": str(tmp_path),
+        "MOLECULE_EPHEMERAL_DIRECTORY": f"{tmp_path}/run",
+    }
+    done = subprocess.run(
+        ["molecule", "test"],
+        cwd=tmp_path,
+        env=environment,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        timeout=HUNG,
+        check=False,
+    )
+    assert done.returncode == 0, done.stdout
+    return done.stdout
+
+
+@pytest.mark.long
+def test_the_play_of_the_manual_converges_in_a_project_of_the_user(tmp_path):
+    page = (
+        (CHECKOUT / "docs/docsite/rst/rehearsal.rst").read_text().partition("Test your own play with Molecule\n--")[2]
+    )
+    converge, variables = map(dedent, re.findall(r"code-block:: yaml\n\n((?:    .*\n)+)", page)[:2])
+    file, lab = tmp_path / "cluster.yml", tmp_path / "lab.yml"
+    file.write_text(variables)
+    lab.write_text(yaml.safe_dump(yaml.safe_load((CHECKOUT / "docs/labs/drifted.yml").read_text()) | WITHOUT_TANK))
+    assert main(["scenario", f"--cluster={lab}", f"--file={file}", f"--folder={tmp_path}/molecule"]) == 0
+    (tmp_path / "molecule/default/converge.yml").write_text(converge)
+    said = molecule_test(tmp_path, dict(os.environ))
+    assert len(re.findall(r"TASK .* : Create the dataset", said)) == 2
+    assert said.count("datacenter.cfg after:") == 1
 
 
 @pytest.mark.long
@@ -31,24 +74,7 @@ def test_the_fix_is_tested_on_the_copy_and_not_on_the_cluster(tmp_path) -> None:
         file.write_text(file.read_text("utf-8") + FIX, "utf-8")
         assert main(["scenario", f"--snapshot={snapshot}", f"--file={file}", f"--folder={tmp_path}/molecule"]) == 0
         real.control("DELETE", "/requests")
-        environment = controller(real) | {
-            "NO_COLOR": "1",
-            "HOME": str(tmp_path),
-            "MOLECULE_EPHEMERAL_DIRECTORY": f"{tmp_path}/run",
-        }
-        done = subprocess.run(
-            ["molecule", "test"],
-            cwd=tmp_path,
-            env=environment,
-            stdin=subprocess.DEVNULL,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-            text=True,
-            timeout=HUNG,
-            check=False,
-        )
-        assert done.returncode == 0, done.stdout
-        assert "1 step done" in done.stdout
+        assert "1 step done" in molecule_test(tmp_path, controller(real))
         assert real.requests() == []
 
 
