@@ -21,6 +21,7 @@ from ..module_utils.planning.placement.home import terraform_warnings
 from ..module_utils.planning.placement.plan import Plan, parse_plan
 from ..module_utils.planning.placement.refusal import plan_refusal_message
 from ..module_utils.planning.upgrade.planner import plan_upgrade
+from ..module_utils.planning.upgrade.shorter import suggest_stay
 from ..plugin_utils.action import failed
 from ..plugin_utils.judging import JudgingAction
 from ..plugin_utils.reports import page
@@ -50,6 +51,8 @@ class ActionModule(JudgingAction):
         }
         for text, colour in plan_show.upgrade_lines(plain):
             self._report().say(text, colour)
+        if suggestion := suggest_stay(state, policy, plan, {}):
+            self._report().say(suggestion)
         if options["dest"]:
             result |= self._saved(options["dest"], plan)
         if options["report"]:

@@ -14,6 +14,7 @@ from typing import Any
 
 from ...module_utils.api.upid import Upid
 from ...module_utils.common.grouped import group_by_key
+from ...module_utils.common.propstring import natural_sort_key
 from ...module_utils.common.quantity import format_count, format_duration, format_short_list
 from ...module_utils.model.records.record import format_utc
 from ...module_utils.work.report import PLUS_DISKS, label_of
@@ -105,7 +106,7 @@ def _by_node(nodes: Iterable[Facts], steps: Iterable[Facts]) -> list[dict[str, A
             step, times = planned.get(row["name"]), row["times"]
             rows.append(
                 {
-                    "name": _title(row["name"]),
+                    "name": _title(row),
                     "when": _when(row),
                     "planned": (planned_at, row.get("planned_s", step["seconds"] + step["work"] if step else 0)),
                     "actual": list(zip(accumulate(times.values(), initial=at), times.values(), strict=False)),
@@ -268,11 +269,15 @@ def _state_of_stopped(guest: Mapping[str, Any]) -> str:
     return f"{guest['state']} after {format_duration(guest['outage_s'])}, {boot}"
 
 
-def _title(name: str) -> str:
+def _title(row: Facts) -> str:
     """Return the name of a node. Steps that only move guests are ``homing 4`` or ``renewing pve2`` in the journal."""
+    name: str = row["name"]
     if name.startswith("renewing "):
         return f"VMs of {name.partition(' ')[2]} renewed"
-    return "guests migrated back" if "homing " in name else name
+    if "homing " not in name:
+        return name
+    targets = sorted({move["target"] for key in ("moves", "home") for move in row.get(key) or ()}, key=natural_sort_key)
+    return f"guests migrated back to {format_short_list(targets, 3)}" if targets else "guests migrated back"
 
 
 def _node(row: dict[str, Any]) -> dict[str, Any]:
@@ -292,7 +297,7 @@ def _node(row: dict[str, Any]) -> dict[str, Any]:
     ]
     off = {item["vmid"] for item in lists["stopped"]}
     lists["left"] = [item for item in lists["left"] if item["vmid"] not in off]
-    title = _title(row["name"])
+    title = _title(row)
     named = {"title": title, "is_node": title == row["name"]}
     return {**base, **row, **lists, **named, "times": times, "seconds": sum(times.values())}
 
@@ -341,7 +346,10 @@ def headline(report: Mapping[str, Any], outcome: str = "") -> str:
         done = "Only guests migrated"
     moves = f"{format_count(totals['moves'], 'migration')}, {size(totals['bytes'])}"
     span = "after" if outcome and totals["failed"] else "in"
-    text = f"{done} {span} {format_duration(totals['seconds'])}: {moves}" if totals["seconds"] else done
+    took = format_duration(totals["seconds"])
+    if totals.get("elapsed_s"):
+        took = f"{format_duration(totals['elapsed_s'])}, with the breaks between runs"
+    text = f"{done} {span} {took}: {moves}" if totals["seconds"] else done
     if later := sum(move["state"] == "maintenance" for row in report["nodes"] for move in row["moves"]):
         text += f", and {format_count(later, 'migration')} left to HA maintenance mode"
     if totals["rebooted"]:

@@ -43,6 +43,9 @@ def of_journal(journal: Mapping[str, Any], homing_command: str = HOMING) -> dict
     title = f"Rolling upgrade of {format_count(len(nodes), 'node')}" if nodes else "Rolling upgrade"
     title += versions(before, target)
     report = of_nodes(title, rows, left_by(plan), journal.get("isos", ()))
+    if first_began := journal.get("first_began"):
+        # The times of the nodes lack the step that was interrupted, and what another controller has done.
+        report["totals"]["elapsed_s"] = max([first_began, *(row.get("at", 0) for row in rows)]) - first_began
     outstanding = list(journal.get("outstanding", ()))
     failed = f"{_failed(journal)} " if journal["stopped"] else ""
     sentences = [

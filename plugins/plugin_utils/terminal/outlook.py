@@ -10,6 +10,7 @@ from typing import Any
 
 from ...module_utils.common.propstring import natural_item_key
 from ...module_utils.common.quantity import format_duration, format_short_list, singular_or_plural
+from ...module_utils.planning.upgrade.shorter import FEW_GUESTS, WORTH_A_REBOOT_S, heaviest_guests
 from .progress import size
 from .ways import guest_label
 
@@ -18,9 +19,6 @@ Plan = Mapping[str, Any]
 _LISTED_NODES = 8
 _LOPSIDED = 25
 """By how many points the gap between the fullest and the emptiest node may grow without a word."""
-_FEW_GUESTS = 5
-_WORTH_A_REBOOT_S = 900.0
-"""Seconds that a plan has to save before it suggests that guests go down."""
 
 
 def outlook_lines(plan: Plan) -> Iterator[tuple[str, str | None]]:
@@ -40,7 +38,7 @@ def outlook_lines(plan: Plan) -> Iterator[tuple[str, str | None]]:
     is_lopsided = _gap(after) > _gap(before) + _LOPSIDED
     if is_lopsided and plan["kind"] == "upgrade" and plan["homing"] == "never" and plan["nodes"]:
         yield "Guests remain where the upgrade leaves them. With homing=end, they return to their nodes.", "yellow"
-    if text := _suggest_stay(plan):
+    if plan["kind"] == "drain" and (text := _suggest_stay(plan)):
         yield text, None
 
 
@@ -62,21 +60,18 @@ def _list_shares(shares: Mapping[str, int]) -> str:
 
 
 def _suggest_stay(plan: Plan) -> str:
-    """Return the advice to use ``stay``, if the live migrations of a few VMs take most of the plan's time."""
+    """Return the advice to use ``stay``, if the live migrations of a few VMs take most of a drain's time."""
     live = [move for move in plan["moves"] if move["mode"] == "online" and move["how"] == "request"]
     sent = Counter[int]()
     for move in live:
         sent[move["guest"]] += move["bytes"]
-    largest = sent.most_common(_FEW_GUESTS + 1)
-    # Among guests that are all alike, none is the cause.
-    rest = largest[-1][1] if len(largest) > _FEW_GUESTS else 0
-    heavy = {vmid: count for vmid, count in largest if count > max(2 * rest, plan["bytes"] / (4 * _FEW_GUESTS))}
+    heavy = heaviest_guests(sent, plan["bytes"])
     saved_s = plan["moving_seconds"] * sum(heavy.values()) / max(1, plan["bytes"])
-    if saved_s < max(_WORTH_A_REBOOT_S, plan["seconds"] / 2):
+    if saved_s < max(WORTH_A_REBOOT_S, plan["seconds"] / 2):
         return ""
     labels = list({move["guest"]: guest_label(move) for move in live if move["guest"] in heavy}.values())
     subject = singular_or_plural(labels, "it can go down with its node", "they can go down with their nodes")
     return (
-        f"Migrating {format_short_list(labels, _FEW_GUESTS)} takes most of the time: {size(sum(heavy.values()))}, about"
+        f"Migrating {format_short_list(labels, FEW_GUESTS)} takes most of the time: {size(sum(heavy.values()))}, about"
         f" {format_duration(saved_s)}. If {subject}, add stay={','.join(map(str, sorted(heavy)))}."
     )

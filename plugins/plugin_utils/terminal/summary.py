@@ -50,7 +50,9 @@ def _node_cells(row: Mapping[str, Any]) -> tuple[str, ...]:
     version = row["before"] if row["after"] in ("", row["before"]) else f"{row['before']} → {row['after']}"
     migrated = sum(move["state"] == "moved" for move in (*row["moves"], *row["home"]))
     times = (format_duration(row["times"][phase]) if phase in row["times"] else "" for phase in _PHASES)
-    return (row["title"], row["state"], version, str(len(row["packages"]) or ""), str(migrated or ""), *times)
+    # The nodes to which guests have returned would make the table too wide.
+    title = "guests migrated back" if "homing " in row["name"] else row["title"]
+    return (title, row["state"], version, str(len(row["packages"]) or ""), str(migrated or ""), *times)
 
 
 def _guest_rows(report: Mapping[str, Any]) -> Iterator[tuple[str, ...]]:

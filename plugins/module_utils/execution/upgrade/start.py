@@ -32,6 +32,7 @@ from ...planning.upgrade.planner import plan_upgrade
 from ...planning.upgrade.play_batch import reason_to_wait
 from ...planning.upgrade.policy import UpgradePolicy
 from ...planning.upgrade.progress import NodeProgress, NodeStep, Reboot, UpgradeProgress
+from ...planning.upgrade.shorter import suggest_stay
 from ...planning.upgrade.window import WindowForecast
 from ...work.report import format_warning
 from ...work.stores import FileStore
@@ -298,6 +299,8 @@ def _make_plan(
     )
     if new_plan.nodes or new_plan.moves or new_plan.problems or earlier is None:
         operator.show_plan(new_plan, state, policy, forecast(new_plan))
+    if suggestion := suggest_stay(state, policy, new_plan, away):
+        task.report.say(suggestion)
     returns = {step.number for step in new_plan.steps if step.kind is StepKind.HOME and not step.renews}
     if staying := [f"{stay.label}: {stay.why}" for stay in new_plan.stays if stay.step in returns]:
         task.report.say(f"Not migrated back: {format_short_clauses(staying, 10)}.", "yellow")

@@ -156,6 +156,8 @@ def acquire(task: UpgradeTask, found: UnfinishedUpgrade) -> UpgradeRun:
     run = UpgradeRun(task, lease, progress)
     if not task.owns(found.record):
         run.journal.update(started=[], stopped="", nodes=current_rows(run.journal["nodes"]))
+        if found.record is not None:
+            run.journal["first_began"] = found.record.since
     safeguards = task.request.safeguards.added_to(noted_safeguards(task, lease.record))
     progress.hooks = tuple(name for name in safeguards if name in HOOKS)
     if not any(name.startswith(ANY_PROOF) for name in safeguards):
