@@ -87,7 +87,8 @@
     fail_msg: "{{ drain_storage_plan.storage }} could not be drained. Follow the remedies above, and run this again."
     quiet: true
   vars:
-    drain_storage_left: "{{ drain_storage_result.stays | rejectattr('guest', 'in', drain_storage_plan.excluded) }}"
+    drain_storage_own: "{{ drain_storage_result.stays | rejectattr('node', 'in', drain_storage_inventory.outside_limit | default({})) }}"
+    drain_storage_left: "{{ drain_storage_own | rejectattr('guest', 'in', drain_storage_plan.excluded) }}"
   when:
     - drain_storage_require_empty
     - not ansible_check_mode
