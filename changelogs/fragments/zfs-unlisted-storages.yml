@@ -8,4 +8,4 @@ deprecated_features:
     name. List such a storage with ``state: absent`` and ``move_to``.
 bugfixes:
   - zfs_storage role and zfs_storage_info - accept disks on a storage that the standard does not name. They advised emptying ``local-zfs``.
-  - zfs_storage and migration_network roles - read switches such as ``-e zfs_storage_allow_stop=false`` as booleans. The text counted as true, or failed the role.
+  - zfs_storage and migration_network roles - read switches such as ``-e zfs_storage_allow_stop=false`` as booleans. The text counted as true.

@@ -52,7 +52,8 @@ def read_play_nodes(action: InventoryAction, session: Session, main_hosts: Mappi
         allowed = set(matching("all", groups, action._loader, limit))
     if in_play.issubset(LOCALHOST):
         return PlayNodes()
-    nodes, outside_limit = {}, {}
+    nodes: dict[str, str] = {}
+    outside_limit = {}
     for node, main_host in main_hosts.items():
         hosts = action._shell.hosts_among(session, node, in_play, main_host)
         nodes |= dict.fromkeys(hosts, node)
