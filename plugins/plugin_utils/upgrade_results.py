@@ -11,7 +11,7 @@ Row = Mapping[str, Any]
 
 
 def parts_of_round(listed: Iterable[Row], nodes: Sequence[Row], hooks: Collection[str]) -> list[dict[str, Any]]:
-    """Return the files of tasks that a round includes: one for each hook and node, and one for the steps in between.
+    """Return the parts of a round: one for each hook and node, and one for the steps in between.
 
     :param listed: ``rolling_upgrade_round_steps``.
     :param nodes: ``rolling_upgrade_step`` of each node of the round.
@@ -21,10 +21,10 @@ def parts_of_round(listed: Iterable[Row], nodes: Sequence[Row], hooks: Collectio
         if "hook" in row and row["hook"] not in hooks:
             continue
         if "step" not in row:
-            parts += [{"file": "upgrade_hook.yml", "name": row["hook"], "step": node} for node in nodes]
+            parts += [{"name": row["hook"], "step": node} for node in nodes]
             continue
         if not parts or "calls" not in parts[-1]:
-            parts.append({"file": "upgrade_steps.yml", "name": row["step"], "calls": []})
+            parts.append({"name": "steps", "calls": []})
         names = [node["node"] for node in nodes] if row.get("each_node") else [""]
         parts[-1]["calls"] += [{"step": row["step"], "node": name} for name in names]
     return parts

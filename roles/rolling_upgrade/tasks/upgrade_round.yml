@@ -9,7 +9,8 @@
   register: rolling_upgrade_round
 
 - name: Upgrade them
-  ansible.builtin.include_tasks: "{{ rolling_upgrade_part.file }}"
+  ansible.builtin.include_tasks:
+    file: "{{ 'upgrade_steps.yml' if rolling_upgrade_hook == 'steps' else 'upgrade_hook.yml' }}"
   vars:
     rolling_upgrade_part: "{{ rolling_upgrade_round.parts[rolling_upgrade_index] }}"
     rolling_upgrade_step: "{{ rolling_upgrade_part.step | default({}) }}"

@@ -146,3 +146,15 @@ def test_without_serial_each_upgraded_node_is_changed_and_the_summary_comes_last
         assert notified(said) == ["pve2", "pve3"]
         assert "2 of 2 nodes done" in said.rpartition("TASK [")[2]
         assert said.count("TASK [") <= 30
+
+
+@pytest.mark.long
+def test_hooks_import_other_files_and_run_around_the_way_home(tmp_path):
+    with site_in(tmp_path) as site:
+        site.write("say.yml", [{"debug": {"msg": "hook for {{ pve_node }}"}}])
+        hooks = {
+            "rolling_upgrade_after_drain": site.write("after.yml", [{"import_tasks": "say.yml"}]),
+            "rolling_upgrade_install": site.write("mine.yml", [{"import_tasks": "install.yml"}]),
+        }
+        assert ok(run(site, "--limit", "pve2", vars=hooks)).count('"hook for pve2"') == 2
+        assert (upgraded(site), guests(site.lab)[102]["node"]) == (["pve2"], "pve2")
