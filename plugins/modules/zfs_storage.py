@@ -22,7 +22,7 @@ notes:
   - "Privileges: C(Datastore.Audit) and C(Datastore.Allocate) on C(/storage), C(Sys.Audit) on C(/) to see the pools of
     added nodes, and C(VM.Audit) on C(/vms) to see the guests of removed nodes."
   - If someone else changes C(storage.cfg) at the same time, the module reads it again and repeats its checks.
-  - O(sparse) and O(blocksize) only apply to new volumes.
+  - O(sparse) and O(blocksize) only apply to new volumes. Turning O(sparse) on warns of those that stay thick.
   - Proxmox VE activates a new storage on the node that receives the request, if the storage is defined for it.
 extends_documentation_fragment:
   - pve.mobility.api

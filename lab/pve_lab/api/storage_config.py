@@ -18,7 +18,7 @@ from pve_lab.http.router import Call, Param, opt, route
 from pve_lab.http.router import check as needs
 from pve_lab.pve.formats import Section, print_section_config, split_list
 from pve_lab.pve.pmxcfs import assert_digest
-from pve_lab.pve.storage_place import appear, try_to_activate
+from pve_lab.pve.storage_place import appear, provision_new_volumes, try_to_activate
 from pve_lab.pve.storage_types import (
     TYPES,
     VOLUME_TYPES,
@@ -160,6 +160,7 @@ def update(call: Call) -> dict[str, Any]:
             raise Die(f"cannot change storage type (expected '{kind.name}', got '{call['type']}')")
         given = _checked(call, kind, creating=False)
         _check_volume_types(call, given, section.values.get("content", ""))
+        was_sparse = section.values.get("sparse") == "1"
         values = section.values | given
         for key in split_list(call.get("delete")):
             _may_be_deleted(kind, key, given)
@@ -170,6 +171,8 @@ def update(call: Call) -> dict[str, Any]:
     except Die as fault:
         raise Die(f"update storage failed: {fault.reason}") from fault
     appear(call.cluster, section)
+    if section.type == "zfspool" and was_sparse != (section.values.get("sparse") == "1"):
+        provision_new_volumes(call.cluster, section, thin=not was_sparse)
     return {"storage": section.id, "type": section.type}
 
 

@@ -31,6 +31,16 @@ def appear(cluster: Cluster, section: Section) -> None:
             cluster.storages.add_backing(key, Backing(key, size, used, kind=section.type), node.name)
 
 
+def provision_new_volumes(cluster: Cluster, section: Section, thin: bool) -> None:
+    """Make the later volumes of a ZFS storage thin or thick. Those that exist keep their reservation."""
+    for node in cluster.nodes:
+        place = cluster.storages.backing(section.id, node)
+        if place is not None:
+            for volume in place.volumes.values():
+                volume.reservation = place.reservation(volume)
+            place.thin = thin
+
+
 def _may_be_made(section: Section) -> bool:
     """Proxmox VE makes the directory, unless it must be a mount point or was told not to."""
     values = section.values

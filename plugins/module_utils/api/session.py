@@ -67,6 +67,8 @@ class Session:
         self.unloaded_keys: dict[str, dict[str, str]] = {}
         self.pool_health: dict[str, tuple[float, dict[str, str]]] = {}
         """By node: when the health of its ZFS pools was read, and that of each pool."""
+        self.zvols: dict[str, tuple[float, dict[str, Any] | None]] = {}
+        """By node: when its shell was asked for the space of its ZFS volumes, and the answer."""
         self.typed_names: set[str] = set()
         """The names and patterns by which the task selects guests, until they were found in the list of guests."""
         self.new_rows: dict[int, dict[str, Any]] = {}

@@ -151,7 +151,9 @@ def check_thin_provisioning(move: MoveFacts) -> Iterator[Finding]:
     """Report thin disks that take their full size after the move."""
     for volume in move.volumes:
         source, target = volume.storage, move.state.storage(volume.to)
-        if not volume.full_copy or source is None or target is None or not _is_thin_provisioned(move, source):
+        if not volume.full_copy or source is None or target is None:
+            continue
+        if not _is_thin_provisioned(move, source, volume.reserved):
             continue
         mirrored = volume.mirrored(move.live)
         thick = target.can.thin == "never" or (target.can.thin == "sparse" and not target.sparse and mirrored)
@@ -169,7 +171,9 @@ def check_thin_provisioning(move: MoveFacts) -> Iterator[Finding]:
         )
 
 
-def _is_thin_provisioned(move: MoveFacts, storage: Storage) -> bool:
+def _is_thin_provisioned(move: MoveFacts, storage: Storage, reserved: int | None) -> bool:
+    if reserved is not None:
+        return not reserved
     if storage.can.thin == "sparse":
         return storage.sparse or move.guest.type == "lxc"
     return storage.can.thin != "never"

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from ..common.quantity import format_size
 from ..model.cluster.thresholds import Thresholds
 from ..model.storage.storages import Storage, StorageStatus
-from ..model.zfs.zfs_space import SpaceNeed
+from ..model.zfs.zfs_space import RESERVED, SpaceNeed
 from .finding import Finding, Kind, Severity
 from .thin_pools import judge_metadata
 
@@ -81,15 +81,16 @@ def judge_pool(
         growth = 1 + need.least / used if 10 * used > pool.total else 1.0
         yield from judge_metadata(pool.storage, pool.node, thin_pool, pool.metadata, growth)
     if is_thin and _is_filled(pool, need):
-        left = format_size(max(0, pool.avail - need.least))
+        left = format_size(max(0, pool.avail - need.least_lasting))
+        why = f" ({RESERVED})" if need.beyond_full else ""
         yield HEADROOM.found(
-            f"{where} would be full after {what}, with {left} of {format_size(pool.total)} free, and that stops the"
-            " guests and replicas there",
+            f"{where} would be full after {what}, with {left} of {format_size(pool.total)} free{why}, and that"
+            " stops the guests and replicas there",
             f"free space there, or take the risk with accept={HEADROOM.id}",
             severity=Severity.BLOCK,
             node=pool.node,
             storage=pool.storage,
-            needed=need.least,
+            needed=need.least_lasting,
             free=pool.avail,
             total=pool.total,
             headroom=headroom,
@@ -111,4 +112,4 @@ def _is_filled(pool: StorageStatus, need: SpaceNeed) -> bool:
     """Return whether the data is known to fill a pool that holds other data."""
     margin = min(_FULL_BYTES, pool.total // 100)
     holds_data = pool.total - pool.avail > margin
-    return need.least > 0 and holds_data and pool.avail - need.least < margin
+    return need.least_lasting > 0 and holds_data and pool.avail - need.least_lasting < margin

@@ -24,7 +24,7 @@ from ..model.zfs.zfs_facts import ZfsFacts
 from ..model.zfs.zfs_space import SpaceNeed
 from .encryption import check_replica_encrypted_send, check_replica_encryption
 from .finding import Finding, Kind, Severity, finding
-from .receiving_pool import judge_pool, thin_pool_of
+from .receiving_pool import DEFAULT_HEADROOM, judge_pool, thin_pool_of
 from .replication import (
     FAILING,
     check_drill_guests,
@@ -228,9 +228,10 @@ def _check_first_copy_space(
     config = state.config(guest.vmid)
     disks = replicated_disks(state, guest.vmid)
     transfers = volume_transfers(state, config, target, {}) if config is not None else ()
-    volumes = [replace(volume, replica=False) for volume in transfers if volume.disk in disks]
+    volumes = [replace(volume, replica=False, replicated=True) for volume in transfers if volume.disk in disks]
     route = Route(state, guest.node, target)
-    yield from check_snapshot_space(route, guest, volumes)
+    has_job_snapshot = any(job.last_sync for job in state.jobs_of(guest.vmid))
+    yield from check_snapshot_space(route, guest, volumes, headroom=0 if has_job_snapshot else DEFAULT_HEADROOM)
     for name, need in needs_by_storage(route, volumes).items():
         status, storage = state.storage_on(name, target), state.storage(name)
         if status is None or storage is None or not status.active:

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 
 from ..common.grouped import group_by_key
-from ..common.quantity import format_count, format_size
+from ..common.quantity import format_count, format_short_list, format_size, singular_or_plural
 from ..model.cluster.resources import Guest
 from ..model.moves.move import MoveFacts
 from ..model.moves.volume_transfer import Route, VolumeTransfer, volume_transfers
@@ -18,7 +18,7 @@ from ..model.storage.storages import StorageStatus
 from ..model.verdicts.replica import dataset_of
 from ..model.zfs.zfs_space import MOST_PER_BYTE, Shortage, SpaceNeed, snapshot_space
 from . import receiving_pool
-from .finding import Finding, Kind, Severity
+from .finding import Finding, Kind, Severity, finding
 from .receiving_pool import judge_pool, thin_pool_of, usable_bytes
 from .thin_pools import refusing_unproven_copy
 
@@ -154,8 +154,13 @@ def needs_by_storage(route: Route, volumes: Iterable[VolumeTransfer]) -> dict[st
     return found
 
 
-def check_snapshot_space(route: Route, guest: Guest, volumes: Iterable[VolumeTransfer]) -> Iterator[Finding]:
-    """Report source storages that may lack space for the snapshot from which thick volumes are sent."""
+def check_snapshot_space(
+    route: Route, guest: Guest, volumes: Iterable[VolumeTransfer], headroom: float = 0
+) -> Iterator[Finding]:
+    """Report source storages that may lack space for the snapshot from which thick volumes are sent.
+
+    :param headroom: the per cent that have to stay free, if the snapshot stays.
+    """
     on_zfs = (volume for volume in volumes if volume.full_copy and volume.storage and volume.storage.type == ZFS)
     for name, group in group_by_key((str(volume.disk.storage), volume) for volume in on_zfs).items():
         status = route.state.storage_on(name, route.source)
@@ -164,15 +169,15 @@ def check_snapshot_space(route: Route, guest: Guest, volumes: Iterable[VolumeTra
         sizes = {volume.disk.key: snapshot_space(route.copy_of(volume)) for volume in group}
         needed = sum(sizes.values())
         keys = [key for key, size in sizes.items() if size]
-        if needed > status.avail:
+        if needed > max(0, usable_bytes(status.total, status.avail, headroom)):
             thick = (dataset_of(route.state, volume.disk.volid) for volume in group if volume.disk.key in keys)
             commands = [f"zfs set refreservation=none {shlex.quote(dataset)}" for dataset in thick]
-            # The API does not show reservations, so volumes are taken to be as their storage makes them.
+            # Without a shell, volumes are taken to be as their storage makes them.
             commands.append(f"pvesm set {name} --sparse 1")
             yield SOURCE.found(
                 f"storage {name} on {route.source} has {format_size(status.avail)} free, up to {format_size(needed)}"
-                f" needed for the snapshot from which {', '.join(keys)} of {guest.label} is sent, because the storage"
-                " is thick",
+                f" needed for the snapshot from which {', '.join(keys)} of {guest.label} is sent, because a thick"
+                " volume reserves its data again",
                 f"free space on {route.source}, or make the volumes and the storage thin: run there"
                 f" {' && '.join(commands)}",
                 guest=guest.vmid,
@@ -182,3 +187,23 @@ def check_snapshot_space(route: Route, guest: Guest, volumes: Iterable[VolumeTra
                 free=status.avail,
                 keys=keys,
             )
+
+
+def stays_thick_finding(storage: str, node: str, pool: str, names: list[str], *, certain: bool) -> Finding:
+    """Return the finding for the volumes that a storage has from before it became ``sparse``.
+
+    :param certain: whether their reservations were read.
+    """
+    stay = singular_or_plural(names, "stays", "stay")
+    doubt = "" if certain else ", unless made thin by hand"
+    dataset = shlex.quote(f"{pool}/{names[0]}")
+    return finding(
+        Severity.WARN,
+        "volumes-stay-thick",
+        f"sparse only applies to new volumes of {storage}, so {format_short_list(names)} on {node} {stay} thick{doubt}",
+        f"to make a volume thin, remove its reservation on {node} (`zfs set refreservation=none {dataset}`)",
+        node=node,
+        storage=storage,
+        volumes=names,
+        certain=certain,
+    )

@@ -10,6 +10,7 @@ import re
 import pytest
 
 from tests.helpers.as_user import call
+from tests.helpers.by_token import succeeds, task
 from tests.helpers.inprocess import LabSession
 from tests.helpers.recovery_case import alive
 from tests.system.zfs.pools import Vdev
@@ -67,3 +68,21 @@ def test_a_replica_with_small_blocks_is_only_created_where_it_fits(real_pools, m
     leave_free("pve2", 24 * MIB)
     assert replicate("pve2")
     assert zfs.get("pve2", DISK, "used") > 12 * MIB
+
+
+@pytest.mark.parametrize(("thick", "sparse"), [(False, 1), (True, 0), (True, 1), (False, 0)])
+def test_the_use_of_a_first_replica_is_predicted_within_a_tenth(real_pools, thick, sparse):
+    tank = {"type": "zfspool", "pool": "tank", "content": "images", "sparse": sparse}
+    guest = {"node": "pve1", "running": False, "disk": {"storage": "tank", "size": "32M", "used": "12M"}}
+    lab = alive({100: guest}, storages={"tank": tank}, nodes=["pve1", "pve2"])
+    zfs = real_pools(lab)
+    zfs.sh("pve1", f"zfs set refreservation={'auto' if thick else 'none'} {DISK}")
+    # The refusal for a pool that the API reports as full has the prediction.
+    place = lab.cluster.storages.local("pve2", "tank")
+    place.other = place.size - 100 * MIB
+    job = {"guest": "100", "target": "pve2", "schedule": "5:00"}
+    (found,) = task(lab, "replication_job", features=["replication"], **job)["failure"]["findings"]
+    succeeds(lab, "replication_job", accept=[found["id"]], wait_for_sync=True, **job)
+    predicted, real = found["evidence"]["needed"], zfs.get("pve2", DISK, "used")
+    print(f"predicted {predicted}, real {real}")
+    assert predicted == pytest.approx(real, rel=0.1)

@@ -114,6 +114,7 @@ def _add_copy_verdicts(
     """
     state = read_disks(session, resources, [todo])
     (todo,) = with_copy_verdicts(session, state, [todo])
+    state = replace(state, replication_jobs=tuple(todo.before.values()))
     _refuse_impossible(session, state, todo, request)
     cloned = bool(todo.created) and any(config.bases for config in state.guest_configs)
     (todo,) = with_gap_warnings(state, [todo], replication_jobs(session) if cloned else ())

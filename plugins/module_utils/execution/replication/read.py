@@ -128,9 +128,11 @@ def read_disks(session: Session, resources: Resources, plans: list[GuestPlan], *
     """Read what decides whether guests can be replicated: their disks, and the storages there and on the targets."""
     nodes = frozenset(name for item in plans for name in (item.guest.node, *item.targets))
     guests = Selector(vmids=frozenset(item.guest.vmid for item in plans))
-    state = collect_snapshot(
-        session, SnapshotParts(PARTS | frozenset(more), guests, nodes=nodes, space=True, thin_metadata=False), resources
+    may_copy = any(item.created or item.enabled for item in plans)
+    wanted = SnapshotParts(
+        PARTS | frozenset(more), guests, nodes=nodes, space=True, thin_metadata=False, reservations=may_copy
     )
+    state = collect_snapshot(session, wanted, resources)
     encrypted = [item for item in plans if item.created and has_encrypted_disks(state, item.guest)]
     if not encrypted:
         return state

@@ -82,6 +82,7 @@ class SnapshotParts:
     :ivar replicas: whether a snapshot for moves also reads which disks the replicas have, and why jobs fail.
     :ivar thin_metadata: whether it also reads the metadata of thin pools, which only matters if a guest moves.
     :ivar health: whether to read the health of ZFS pools although no guest moves.
+    :ivar reservations: whether shells are asked what ZFS volumes reserve, where space may get short.
     """
 
     parts: frozenset[str] = EVERYTHING
@@ -95,6 +96,7 @@ class SnapshotParts:
     replicas: bool = True
     thin_metadata: bool = True
     health: bool = False
+    reservations: bool = True
 
 
 def collect_snapshot(session: Session, wanted: SnapshotParts, seen: Resources | None = None) -> ClusterState:
@@ -205,6 +207,8 @@ def _read_fields(
         later += times.steps(node.name for node in asked if node.name not in reader.dead)
     reader.each(later)
     discs.ask_shells(session)
+    if wanted.reservations and (for_moves or wanted.space):
+        usage.ask_shells(session, configs.found.values(), nodes.storages, together=bool(wanted.guests))
     nodes.storages = {node: pools.completed(rows) for node, rows in nodes.storages.items()}
     _note_silent_nodes(reader, parts, asked, by_node)
     fields = cluster.fields(guests, nodes.jobs)

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """How much of local volumes is used. One request each, so only for guests whose full size might not fit somewhere.
 
-Only ZFS and files have an answer: LVM-thin always reports 0.
+Only ZFS and files have an answer: LVM-thin always reports 0. Only the shell of a node knows what ZFS reserves.
 """
 
 from __future__ import annotations
@@ -13,12 +13,14 @@ from dataclasses import replace
 from functools import partial
 
 from ...api.errors import ApiError, NodeUnreachable
+from ...api.session import Session
 from ...common.propstring import parse_int
 from ...model.guests.guest_config import GuestConfig
-from ...model.storage.disk import Disk
+from ...model.storage.disk import Disk, volume_name
 from ...model.storage.storage_types import ZFS
 from ...model.storage.storages import StorageStatus, accepted_disk_content
 from ...model.zfs.zfs_space import MOST_PER_BYTE
+from ..zfs.reservations import read_zvols
 from .cluster import ClusterReading
 from .reader import Reader
 
@@ -32,6 +34,7 @@ class UsageReading:
     def __init__(self, reader: Reader, cluster: ClusterReading) -> None:
         self._reader, self._cluster = reader, cluster
         self._used: dict[int, dict[str, int]] = {}
+        self._reserved: dict[int, dict[str, int]] = {}
         self._silent: set[str] = set()
 
     def steps(
@@ -65,10 +68,44 @@ class UsageReading:
                 if may_not_fit and self._cluster.rights.sees_volumes(name, config.vmid):
                     yield partial(self._read, config, disk)
 
+    def ask_shells(
+        self,
+        session: Session,
+        configs: Iterable[GuestConfig],
+        statuses: Mapping[str, Iterable[StorageStatus]],
+        *,
+        together: bool,
+    ) -> None:
+        """Read the reservations of the VMs that might not fit on some ZFS pool. That costs a login for each node.
+
+        :param together: whether all these guests may be copied to one pool.
+        """
+        pools = {item.id: item.where for item in self._cluster.storages if item.type == ZFS}
+        free = [row.avail for rows in statuses.values() for row in rows if row.active and row.storage in pools]
+        vms = [config for config in configs if config.type == "qemu" and config.node not in self._reader.dead]
+        sizes = {vm.vmid: sum(disk.size or 0 for disk in vm.disks if disk.storage in pools) for vm in vms}
+        harmless = min(free, default=math.inf) / MOST_PER_BYTE
+        if together and sum(sizes.values()) > harmless:
+            harmless = 0
+        vms = [vm for vm in vms if sizes[vm.vmid] > harmless]
+        if not vms:
+            return
+        zvols = read_zvols(session, {vm.node for vm in vms})
+        for vm in vms:
+            for disk in vm.disks:
+                if disk.storage not in pools or not disk.attached:
+                    continue
+                space = zvols.get(vm.node, {}).get(f"{pools[disk.storage]}/{volume_name(disk.volid)}")
+                if space is not None:
+                    self._reserved.setdefault(vm.vmid, {})[disk.key] = space.reserved
+                    self._used.setdefault(vm.vmid, {}).setdefault(disk.key, space.used)
+
     def with_usage(self, config: GuestConfig) -> GuestConfig:
-        """Return the configuration with the used bytes that were read for its disks."""
+        """Return the configuration with the used and the reserved bytes that were read for its disks."""
         used = self._used.get(config.vmid)
-        return replace(config, used=dict(sorted(used.items()))) if used else config
+        if not used:
+            return config
+        return replace(config, used=dict(sorted(used.items())), reserved=self._reserved.get(config.vmid, {}))
 
     def _read(self, config: GuestConfig, disk: Disk) -> None:
         if config.node in self._silent:

@@ -27,6 +27,7 @@ from ...model.state import ClusterState
 from ...model.storage.disk import Disk, DiskKind, volume_name
 from ...model.storage.storage_types import ZFS
 from ...model.storage.storages import DISKS, may_be_same_volume, parse_storage
+from ...model.zfs.zfs_space import MOST_PER_BYTE
 from ...work.record import Records
 from ..selector import Selector
 from ..snapshot.collect import SnapshotParts, collect_snapshot
@@ -121,7 +122,9 @@ def read_disk_moves(
         )
         for disk in disks
     ]
-    if target.can.filled_by_mirror and sum(move.size for move in moves) > target.avail:
+    size = sum(move.size for move in moves)
+    may_fill_zfs = target.type == ZFS and size * MOST_PER_BYTE > target.avail
+    if may_fill_zfs or (target.can.filled_by_mirror and size > target.avail):
         moves = [_with_used_bytes(session, move) for move in moves]
     return [with_encryption(session, with_qemu_server(session, move)) for move in moves]
 

@@ -30,6 +30,7 @@ from ..rights import read_rights, require_privileges
 from ..snapshot.reader import Reader
 from ..visibility import require_storage_visible, storage_users
 from .orphans import snapshot_configs, volids
+from .thick_volumes import thick_volume_findings
 from .zfs_nodes import VOLUMES, read_configs, read_nodes, read_volumes, refuse_unknown_nodes, storage_on_nodes
 
 Volumes = Mapping[str, list[StoredVolume]]
@@ -181,6 +182,7 @@ def _check_change(
         users = storage_users(session, [change.id, *heirs])
         loss = replace(loss, users=users[change.id], heirs={name: users[name] for name in heirs})
     findings = judge_storage_change(change, states, loss, defined)
+    findings += thick_volume_findings(session, change, [item.node for item in states if item.active])
     if change.removes:
         verb = "removed"
     elif change.creates:

@@ -257,6 +257,7 @@ class GuestConfig:
     :ivar pending_keys: the keys that have a pending change.
     :ivar pending_removals: those of them that are deleted, or are drives that are emptied.
     :ivar absent_files: its hook script and snippets on shared storage that were looked for, and are not there.
+    :ivar reserved: bytes that ZFS reserves for disks, by key; only where a shell was asked. A thin disk has 0.
     """
 
     vmid: int
@@ -315,6 +316,7 @@ class GuestConfig:
     pending_removals: tuple[str, ...] = ()
     absent_files: tuple[VolumeId, ...] = ()
     migrate_downtime: float | None = None
+    reserved: Mapping[str, int] = field(default_factory=dict)
 
     @property
     def identity(self) -> Identity:
@@ -337,6 +339,7 @@ class GuestConfig:
             pending_disks=self.pending_disks,
             pending_keys=self.pending_keys,
             used=self.used,
+            reserved=self.reserved,
             listed_sizes=self.listed_sizes,
             discs_in_use=self.discs_in_use,
         )

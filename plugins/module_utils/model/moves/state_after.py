@@ -45,7 +45,7 @@ def state_after_disk_moves(before: ClusterState, moves: Sequence[DiskMove]) -> C
     (config,) = before.guest_configs
     moved = {move.disk.key for move in moves}
     disks = [disk for disk in config.disks if disk.key not in moved]
-    used = dict(config.used)
+    used, reserved = dict(config.used), dict(config.reserved)
     for move in moves:
         disk, storage = move.disk, move.target.id
         if move.renamed:
@@ -54,12 +54,13 @@ def state_after_disk_moves(before: ClusterState, moves: Sequence[DiskMove]) -> C
         # Only the owner in the name of the copy is known, and matters.
         volid = f"{storage}:vm-{config.vmid}-{disk.key}"
         disks.append(replace(disk, storage=storage, volid=volid, base=None, size=move.size))
+        reserved.pop(disk.key, None)
         if move.volume is not None and move.volume.used is not None:
             used[disk.key] = move.volume.used
         if not move.delete and disk.kind is not DiskKind.CLOUDINIT:
             # An unused disk has no options, so replicate=0 is lost.
             disks.append(replace(disk, key=f"the kept source of {disk.key}", kind=DiskKind.UNUSED, replicate=True))
-    return replace(before, guest_configs=(replace(config, disks=tuple(disks), used=used),))
+    return replace(before, guest_configs=(replace(config, disks=tuple(disks), used=used, reserved=reserved),))
 
 
 def _on_storage(disk: Disk, storage: str) -> Disk:

@@ -30,6 +30,7 @@ class VolumeTransfer:
     :ivar replica: whether the target holds a replica from an earlier run, so that only the difference is sent.
     :ivar used: the bytes that the volume takes on its storage; None if unknown.
     :ivar snapshots: whether the volume has snapshots, which take more space.
+    :ivar reserved: the bytes that ZFS reserves for the volume; None if unknown.
     """
 
     disk: Disk
@@ -40,6 +41,7 @@ class VolumeTransfer:
     replicated: bool = False
     used: int | None = None
     snapshots: bool = False
+    reserved: int | None = None
 
     def mirrored(self, live: bool) -> bool:
         """Return whether the move mirrors the volume block by block while the guest runs.
@@ -84,6 +86,8 @@ class Route:
             stream=place is not None and alike and not volume.mirrored(self.live),
             container=volume.disk.format == "subvol",
             snapshots=volume.snapshots,
+            replica=volume.replicated,
+            reserved=volume.reserved,
         )
 
     def fills(self, volume: VolumeTransfer) -> bool:
@@ -100,8 +104,12 @@ class Route:
         if storage is None or not size:
             return SpaceNeed(full=size)
         copy = self.copy_of(volume)
-        if place := storage.zfs_place(self.state.storage_on(volume.to, self.target)):
-            return zfs_space(copy, place)
+        status = self.state.storage_on(volume.to, self.target)
+        if place := storage.zfs_place(status):
+            need = zfs_space(copy, place)
+            # ZFS drops a reservation that does not fit. Only a replication job sends it again.
+            may_arrive_thin = copy.stream and not copy.replica and status is not None and need.most > status.avail
+            return replace(need, beyond_least=0) if may_arrive_thin else need
         if storage.can.thin == "never":
             return SpaceNeed.between(size, size, size)
         if self.fills(volume):
@@ -160,6 +168,7 @@ def volume_transfers(
                 replicated=replicated,
                 used=config.used.get(disk.key),
                 snapshots=bool(config.snapshots_of(disk)),
+                reserved=config.reserved.get(disk.key),
             )
         )
     return tuple(found)

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache, lru_cache
 from typing import Any
 
@@ -136,6 +136,8 @@ class VolumeCopy:
     :ivar block: the block size of the volume, if known.
     :ivar container: whether the volume is the filesystem of a container.
     :ivar snapshots: whether the copy gets snapshots.
+    :ivar replica: whether the copy keeps the snapshot from which it is sent.
+    :ivar reserved: the ``refreservation`` of the volume; None if it could not be read.
     """
 
     size: int
@@ -145,6 +147,19 @@ class VolumeCopy:
     block: int | None = None
     container: bool = False
     snapshots: bool = False
+    replica: bool = False
+    reserved: int | None = None
+
+    @property
+    def source_reservation(self) -> int:
+        """The bytes that the original reserves. If that is unknown, it counts as its storage would make it today."""
+        if self.container or self.source is None:
+            return 0
+        if self.reserved is not None:
+            return self.reserved
+        if self.source.thin:
+            return 0
+        return _reservation(self.size, self.block or self.source.block, self.source.layout)
 
 
 @dataclass(frozen=True, slots=True)
@@ -156,6 +171,7 @@ class SpaceNeed:
     :ivar full: the bytes that the volume takes when the guest has filled it.
     :ivar worst: the bytes that are enough whatever the layout is.
     :ivar reasons: the reasons why the copy needs more than its data.
+    :ivar beyond_least, beyond_full: the bytes that a thick volume takes for good, on top of ``least`` and ``full``.
     """
 
     least: int = 0
@@ -163,6 +179,8 @@ class SpaceNeed:
     full: int = 0
     worst: int = 0
     reasons: tuple[str, ...] = ()
+    beyond_least: int = 0
+    beyond_full: int = 0
 
     @classmethod
     def between(cls, least: int, most: int, size: int) -> SpaceNeed:
@@ -186,15 +204,19 @@ class SpaceNeed:
             full=self.full + other.full,
             worst=self.worst + other.worst,
             reasons=tuple(dict.fromkeys((*self.reasons, *other.reasons))),
+            beyond_least=self.beyond_least + other.beyond_least,
+            beyond_full=self.beyond_full + other.beyond_full,
         )
 
     @property
-    def lasting(self) -> int:
-        """The most bytes that the volume takes once the copy has finished.
+    def least_lasting(self) -> int:
+        """The fewest bytes that the volume takes once the copy has finished."""
+        return self.least + self.beyond_least
 
-        The snapshot, for which a thick volume needs more, is gone then.
-        """
-        return max(self.least, min(self.most, self.full))
+    @property
+    def lasting(self) -> int:
+        """The most bytes that the volume takes once the copy has finished."""
+        return max(self.least_lasting, min(self.most, self.full + self.beyond_full))
 
     def shortage(self, free: int) -> Shortage | None:
         """Return what may not fit into the free space, None if all of it does."""
@@ -249,19 +271,30 @@ def zfs_space(copy: VolumeCopy, target: ZfsPlace) -> SpaceNeed:
     data = copy.size if copy.used is None else copy.used
     is_raidz = space_overhead_factor(target.layout, SECTOR) > 1
     reasons = [RAIDZ] if is_raidz and most > max(data, 1) * 1.02 else []
-    if not (copy.container or maker.thin):
-        reserved = _reservation(copy.size, block, maker.layout)
-        if copy.stream or copy.snapshots:
-            most += reserved
-            reasons.append(RESERVED)
-        else:
-            most = reserved
-            reasons = [RAIDZ] if full > copy.size else []
-        # A stream whose reservation does not fit arrives without it, and leaves a thin volume.
-        if not copy.stream:
-            least = reserved
-    worst = most if target.layout else round(most * WORST_GROWTH)
-    return SpaceNeed(least, most, full=full, worst=worst, reasons=tuple(reasons))
+    need = SpaceNeed(least, most, full=full, reasons=tuple(reasons))
+    if copy.stream and copy.source_reservation:
+        need = _with_reservation(need, copy, copy.source_reservation)
+    elif not (copy.stream or copy.container or target.thin):
+        need = _with_reservation(need, copy, _reservation(copy.size, block, target.layout))
+    return replace(need, worst=need.most if target.layout else round(need.most * WORST_GROWTH))
+
+
+def _with_reservation(data: SpaceNeed, copy: VolumeCopy, reserved: int) -> SpaceNeed:
+    """Return the need of a thick volume, from that of its data. Data in a snapshot lies outside the reservation."""
+    keeps_snapshot = copy.snapshots or copy.replica
+    if not copy.stream and not keeps_snapshot:
+        return SpaceNeed(reserved, reserved, full=data.full, reasons=(RAIDZ,) if data.full > copy.size else ())
+    # A stream whose reservation does not fit arrives without it, and leaves a thin volume.
+    least = data.least if copy.stream else reserved
+    lasting = reserved + data.least if keeps_snapshot else max(reserved, data.least)
+    return SpaceNeed(
+        least,
+        data.most + reserved,
+        full=data.full,
+        reasons=(*data.reasons, RESERVED),
+        beyond_least=lasting - least,
+        beyond_full=reserved if keeps_snapshot else 0,
+    )
 
 
 def snapshot_space(copy: VolumeCopy) -> int:
@@ -269,7 +302,7 @@ def snapshot_space(copy: VolumeCopy) -> int:
 
     All data of a thick volume is reserved again.
     """
-    if copy.container or not copy.stream or copy.source is None or copy.source.thin:
+    if not copy.stream or not copy.source_reservation:
         return 0
     return copy.size if copy.used is None else copy.used
 
