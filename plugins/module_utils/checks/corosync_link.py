@@ -11,7 +11,8 @@ from ..common.quantity import format_short_list
 from ..model.cluster.thresholds import Thresholds
 from ..model.state import ClusterState
 from .finding import Finding, Kind, Severity
-from .links import known_link_mbit, migration_ports, ports_in_network
+from .links import known_link_mbit
+from .migration_network import node_network, ports_shared_with_corosync
 
 FLOODED = Kind("corosync-flooded", Severity.WARN)
 _SAFE_SHARE = 0.8
@@ -98,10 +99,11 @@ def _advised_mib(link: float, at_once: int) -> int:
 
 
 def _shares_only_link(state: ClusterState, node: str) -> bool:
-    """Return whether a node has one link for corosync, and migrations use it or its ports, as another VLAN does."""
+    """Return whether corosync has no link on a node that avoids the ports of migrations."""
     facts = state.facts(node)
-    if facts is None or len(facts.links) != 1:
+    if facts is None or state.options is None:
         return False
-    if state.options is not None and state.options.migration_network is None and facts.address in facts.links:
-        return True
-    return not set(migration_ports(state, node)).isdisjoint(ports_in_network(state, node, facts.links[0]))
+    network = state.options.migration_network or facts.address
+    if not network:
+        return False
+    return facts.links == (network,) or bool(ports_shared_with_corosync(network, node_network(facts)))

@@ -80,6 +80,7 @@ SCOPE_CHECKS: tuple[ScopeCheck, ...] = (
     ha.check_resource_managers,
     ha_recovery.check_ha_recovery,
     absent_disks.check_absent_disks,
+    media.check_old_cloudinit_volumes,
     placement.check_broken_rules,
     placement.check_gone_guests,
     placement.check_rules_known_to_ha,

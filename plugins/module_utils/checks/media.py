@@ -5,13 +5,21 @@
 from __future__ import annotations
 
 import re
+import shlex
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import Any
 
+from ..model.cluster.move_failure import CLOUDINIT, Symptom, explain_move
+from ..model.cluster.resources import Guest
+from ..model.ha.manager import MOVING
 from ..model.moves.discs import why_disc_stays
 from ..model.moves.move import MoveFacts
-from ..model.storage.disk import DiskKind
+from ..model.state import ClusterState
+from ..model.storage.disk import Disk, DiskKind
+from ..model.verdicts.replica import dataset_of
 from .finding import Finding, Kind, Severity
+from .scope import Scope
 
 LOCAL_MEDIA = Kind("local-media", Severity.BLOCK)
 CLOUDINIT_NAME = Kind(
@@ -33,6 +41,8 @@ def check_local_media(move: MoveFacts) -> Iterator[Finding]:
             what = f"{drive} of {move.guest.label} uses the physical CD drive of {move.guest.node}"
         else:
             what = f"{drive} holds {disk.volid}, which is on a local storage of {move.guest.node}"
+        if move.config is not None and move.config.lacks_iso_on(move.target.name, disk.volid):
+            what += f" ({disk.storage} is marked as shared, but {move.target.name} does not have that file)"
         remedy = f"eject it ({drive}: none), or use an image on shared storage"
         if move.eject and move.config is not None and (why := why_disc_stays(move.config, drive)):
             what += f", and stays in: {why}"
@@ -72,14 +82,60 @@ def check_cloudinit_name(move: MoveFacts) -> Iterator[Finding]:
         disk = volume.disk
         if disk.kind is not DiskKind.CLOUDINIT or not volume.copied or volume.to != disk.storage:
             continue
-        user = move.state.user_of(move.target.name, disk.volid)
-        if user is None and not move.state.seen_on(move.target.name, disk.volid):
+        target = move.target.name
+        if move.state.user_of(target, disk.volid) or move.state.seen_on(target, disk.volid):
+            yield _name_taken_finding(move.state, move.guest, disk, target)
+
+
+def check_old_cloudinit_volumes(scope: Scope) -> Iterator[Finding]:
+    """Warn in an audit of the volumes on which HA's own migrations fail. A failback repeats that without end."""
+    if scope.only_guests is not None:
+        return
+    for guest in filter(scope.state.managed, scope.guests()):
+        for found in old_cloudinit_findings(scope, guest):
+            yield replace(found, severity=Severity.WARN)
+
+
+def old_cloudinit_findings(scope: Scope, guest: Guest) -> Iterator[Finding]:
+    """Yield a finding for each other node in scope that has an old volume of a VM's cloud-init drive."""
+    config = scope.state.config(guest.vmid)
+    if config is None:
+        return
+    for disk in config.disks:
+        if disk.kind is not DiskKind.CLOUDINIT:
             continue
-        whose = f"guest {user} there has a volume with this name" if user else "a volume with this name already exists"
-        yield CLOUDINIT_NAME.found(
-            f"cloud-init drive {disk.volid} of {move.guest.label} cannot be copied to {move.target.name}: {whose}",
-            node=move.target.name,
-            storage=disk.storage,
-            volid=disk.volid,
-            user=user,
-        )
+        for node in scope.nodes():
+            if node.name != guest.node and _has_old_volume(scope, guest, disk, node.name):
+                yield _name_taken_finding(scope.state, guest, disk, node.name)
+
+
+def _has_old_volume(scope: Scope, guest: Guest, disk: Disk, node: str) -> bool:
+    state, symptom = scope.state, Symptom(CLOUDINIT, disk.volid)
+    has_failed = any(item.symptom == symptom and item.target == node for item in state.failed_moves)
+    # While a migration works, both of its nodes have the volume.
+    is_migrating = guest.lock == "migrate" or guest.hastate in MOVING
+    if is_migrating and not has_failed:
+        return False
+    if state.seen_on(node, disk.volid):
+        return True
+    if node in scope.zfs and (dataset := dataset_of(state, disk.volid)):
+        return dataset in scope.zfs[node].datasets
+    return has_failed and not state.knows("storages.volumes", node)
+
+
+def _name_taken_finding(state: ClusterState, guest: Guest, disk: Disk, target: str) -> Finding:
+    user, storage = state.user_of(target, disk.volid), state.storage(disk.storage or "")
+    whose = f"guest {user} there has a volume with this name" if user else "a volume with this name already exists"
+    remedy = None
+    is_plain_name = disk.volid == f"{disk.storage}:vm-{guest.vmid}-cloudinit"
+    if user is None and is_plain_name and storage is not None and storage.can.node_local:
+        remedy = explain_move(Symptom(CLOUDINIT, shlex.quote(disk.volid)), guest.node, target).cure
+    return CLOUDINIT_NAME.found(
+        f"cloud-init drive {disk.volid} of {guest.label} cannot be copied to {target}: {whose}",
+        remedy,
+        guest=guest.vmid,
+        node=target,
+        storage=disk.storage,
+        volid=disk.volid,
+        user=user,
+    )

@@ -137,7 +137,8 @@ def check_network_on_nodes(network: str, nodes: Iterable[NodeNetwork]) -> Checke
             findings += _check_prefix_and_overlap(wanted, *wired[0], node)
         else:
             unplaced.append(node.node)
-        findings += _check_corosync_links(wanted, node)
+        in_network = list(_check_corosync_links(wanted, node))
+        findings += in_network or _check_corosync_ports(network, node)
     findings += _check_equal_mtus(network, places)
     return CheckedNetwork(network, tuple(places), tuple(findings), unplaced=tuple(unplaced))
 
@@ -376,6 +377,35 @@ def _check_corosync_links(
             )
 
 
+def ports_shared_with_corosync(network: str, node: NodeNetwork) -> list[str]:
+    """Return the physical ports that a network shares with corosync; none if one of its links avoids them."""
+    ports = _ports_below(network, node)
+    shared = [ports & _ports_below(link, node) for link in node.links]
+    return sorted(set().union(*shared)) if all(shared) else []
+
+
+def _ports_below(network: str, node: NodeNetwork) -> set[str]:
+    """Return the physical ports below a node's addresses in a network, or below that very address."""
+    found = _active_addresses(network, node)
+    return {port for item, _address in found for port in physical_ports(item, node.interfaces or ())}
+
+
+def _check_corosync_ports(network: str, node: NodeNetwork) -> Iterable[Finding]:
+    """Report a network that is only apart from corosync by its addresses, such as a VLAN on the same card."""
+    if ports := ports_shared_with_corosync(network, node):
+        yield COROSYNC.found(
+            f"{network} shares {', '.join(ports)} of {node.node} with corosync, which has no link on another port: a"
+            " migration that saturates it delays corosync, and nodes with HA services may be fenced",
+            "give corosync a link on another port, or use a network on another port. Until then, limit the bandwidth",
+            severity=Severity.WARN,
+            node=node.node,
+            network=network,
+            link=0,
+            address=node.links[0],
+            ports=ports,
+        )
+
+
 def _check_equal_mtus(network: str, places: list[NetworkPlace]) -> Iterable[Finding]:
     """Report that the MTU in the network differs between nodes."""
     by_mtu = group_by_key((place.mtu, place.node) for place in places)
@@ -488,7 +518,8 @@ def _check_network_in_use(scope: Scope, name: str) -> Iterator[Finding]:
             severity = Severity.WARN
         elif finding.id == COROSYNC.id:
             # A risk, but the cluster already works this way.
-            severity = Severity.WARN if scope.only_nodes is None or finding.evidence["link"] == 0 else Severity.INFO
+            is_serious = scope.only_nodes is None or severity is Severity.BLOCK
+            severity = Severity.WARN if is_serious else Severity.INFO
         yield replace(finding, severity=severity)
 
 

@@ -31,7 +31,7 @@ def check_really_shared(move: MoveFacts) -> Iterator[Finding]:
     checked: set[str] = set()
     for volume in move.volumes:
         storage = volume.storage
-        if storage is None or storage.id in checked or not storage.shared or not storage.can.movable:
+        if storage is None or storage.id in checked or not storage.shared_by_mark:
             continue
         checked.add(storage.id)
         sizes = _differing_sizes(move.state, storage.id, move.guest.node, move.target.name)

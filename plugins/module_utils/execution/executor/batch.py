@@ -10,6 +10,8 @@ from dataclasses import dataclass, field, replace
 
 from ...api.errors import MobilityError, TransientError
 from ...api.session import Session
+from ...checks.media import old_cloudinit_findings
+from ...checks.scope import Scope
 from ...common.ignoring import ignoring
 from ...model.cluster.resources import Guest, Resources
 from ...model.moves.move import Mode
@@ -25,6 +27,7 @@ from ...work.claims import Claims
 from ...work.engine import poll_until_over
 from ...work.record import Records
 from ...work.report import SILENT, Report
+from ..changes import refuse_blocking
 from ..guest.closing import close_run
 from ..guest.paused import resume_left_paused
 from ..locate import find_guest, find_node, read_resources
@@ -241,6 +244,7 @@ class _Batch:
     def _check_rest_of_move(self, decision: MoveDecision, seen: Resources) -> None:
         """Raise the error in which a move would end that has passed its checks. Otherwise show its cost."""
         if decision.facts is None:
+            self._check_adopted_move(decision, seen)
             return
         require_budgets(seen, self.policy, decision.guest, Mode(decision.mode))
         try:
@@ -250,6 +254,21 @@ class _Batch:
             raise outcome.add_guest_location(decision, error) from None
         if decision.cost.seconds:
             self.report.show([decision.cost.row(decision.guest, decision.guest.node, decision.target)])
+
+    def _check_adopted_move(self, decision: MoveDecision, seen: Resources) -> None:
+        """Raise the error of a migration in progress that HA repeats, and that fails each time."""
+        guest, request = decision.guest, self.request
+        if not guest.managed or guest.type != "qemu" or request.preflight == "skip":
+            return
+        state = snapshot_for_moves(self.session, seen, {guest.vmid}, [decision.target], timed=False)
+        if not state.failed_moves:
+            return
+        findings = list(old_cloudinit_findings(Scope(state, only_nodes=frozenset({decision.target})), guest))
+        what = f"HA keeps trying to migrate {guest.label} to {decision.target}"
+        try:
+            refuse_blocking(what, findings, request.accept, request.preflight)
+        except MobilityError as error:
+            raise outcome.add_guest_location(decision, error) from None
 
     def _carry_out(self, plan: Plan, before: ClusterState, began: float) -> None:
         """Carry out the moves of the plan, and note their outcomes."""

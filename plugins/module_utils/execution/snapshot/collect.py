@@ -185,7 +185,7 @@ def _read_fields(
         later += mappings.steps(configs.found.values(), {node.name for node in asked if node.name not in reader.dead})
     if "node_facts" in parts or wanted.space:
         for config in configs.found.values():
-            volumes.verify_isos(config)
+            volumes.verify_isos(config, nodes.storages if "node_facts" in parts else [config.node])
     later += volumes.steps(nodes.storages)
     usage = UsageReading(reader, cluster)
     pools = PoolReading(reader, cluster.storages)

@@ -12,7 +12,7 @@ The same lists have the true size of disks whose configured size a target would 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
 from functools import partial
 
@@ -91,12 +91,17 @@ class VolumeReading:
             if storage in self._defined and storage not in self._local and script.count("/") == 1:
                 self._idle.setdefault(config.node, {}).setdefault((storage, "snippets"), set()).add(script)
 
-    def verify_isos(self, config: GuestConfig) -> None:
-        """Add the ISOs in a VM's drives to those volumes. Whoever sees a storage sees its ISOs, except in folders."""
+    def verify_isos(self, config: GuestConfig, nodes: Collection[str]) -> None:
+        """Add the ISOs in a VM's drives to those volumes. Whoever sees a storage sees its ISOs, except in folders.
+
+        :param nodes: the nodes that are asked too if the storage is only marked as shared.
+        """
         for disk in (*config.disks, *config.pending_disks):
             is_listed = disk.volid.startswith(f"{disk.storage}:iso/") and disk.volid.count("/") == 1
             if is_listed and disk.storage in self._defined and disk.format in ("iso", "img"):
-                self._idle.setdefault(config.node, {}).setdefault((disk.storage or "", "iso"), set()).add(disk.volid)
+                storage = self._defined[disk.storage]
+                for node in nodes if storage.shared_by_mark else [config.node]:
+                    self._idle.setdefault(node, {}).setdefault((storage.id, "iso"), set()).add(disk.volid)
 
     def verified(self, config: GuestConfig) -> GuestConfig:
         """Return the configuration with the volumes that :meth:`verify` did not find, and the sizes that were read."""
@@ -110,7 +115,16 @@ class VolumeReading:
                 config = replace(config, absent=absent)
             if files := tuple(script for script in config.scripts if (config.node, script) in self._absent):
                 config = replace(config, absent_files=files)
+            if isos := tuple(self._unshared_isos(config)):
+                config = replace(config, unshared_isos=isos)
         return config
+
+    def _unshared_isos(self, config: GuestConfig) -> Iterator[SeenVolume]:
+        for disk in (*config.disks, *config.pending_disks):
+            if disk.kind is DiskKind.CDROM and disk.storage not in self._local and disk.volid not in config.absent:
+                for node in sorted(self._idle):
+                    if (node, disk.volid) in self._absent:
+                        yield SeenVolume(node, disk.volid)
 
     @property
     def wanted(self) -> bool:

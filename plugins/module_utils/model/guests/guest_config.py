@@ -25,6 +25,7 @@ from ...common.names import (
 )
 from ...common.propstring import natural_sort_key, parse_bool, parse_int, parse_list, parse_properties
 from ..storage.disk import CT_KEYS, VM_KEYS, Disk, DiskKind, is_foreign, parse_ct_disk, parse_vm_disk
+from ..storage.storages import SeenVolume
 from .identity import Identity, parse_marks, short_hash, short_uid
 from .node_dependencies import container_node_dependencies, vm_node_dependencies
 
@@ -258,6 +259,7 @@ class GuestConfig:
     :ivar pending_removals: those of them that are deleted, or are drives that are emptied.
     :ivar absent_files: its hook script and snippets on shared storage that were looked for, and are not there.
     :ivar reserved: bytes that ZFS reserves for disks, by key; only where a shell was asked. A thin disk has 0.
+    :ivar unshared_isos: its ISOs on a directory that is marked as shared, with each other node that lacks them.
     """
 
     vmid: int
@@ -317,6 +319,7 @@ class GuestConfig:
     absent_files: tuple[VolumeId, ...] = ()
     migrate_downtime: float | None = None
     reserved: Mapping[str, int] = field(default_factory=dict)
+    unshared_isos: tuple[SeenVolume, ...] = ()
 
     @property
     def identity(self) -> Identity:
@@ -340,6 +343,7 @@ class GuestConfig:
             pending_keys=self.pending_keys,
             used=self.used,
             reserved=self.reserved,
+            unshared_isos=self.unshared_isos,
             listed_sizes=self.listed_sizes,
             discs_in_use=self.discs_in_use,
         )
@@ -390,6 +394,10 @@ class GuestConfig:
         for item in self.snapshot_disks or ():
             others[item.disk.volid] = _as_detached(item.disk, f"snapshot {', '.join(item.snapshots)}")
         return (*self.disks, *(disk for disk in others.values() if disk.volid not in current))
+
+    def lacks_iso_on(self, node: str, volid: str) -> bool:
+        """Return whether a node is known to lack an ISO, although its storage is marked as shared."""
+        return SeenVolume(node, volid) in self.unshared_isos
 
     def snapshots_of(self, disk: Disk) -> tuple[str, ...]:
         """Return the snapshots that hold a disk. If they were not read, the latest counts for all attached disks."""

@@ -36,7 +36,8 @@ def inserted_images(config: GuestConfig) -> list[Disk]:
 
 def may_hold_vm(disc: Disk, storages: Iterable[Storage]) -> bool:
     """Return whether some node may lack the disc."""
-    return not any(item.id == disc.storage and item.shared and item.nodes is None for item in storages)
+    storage = next((item for item in storages if item.id == disc.storage), None)
+    return storage is None or not storage.shared or storage.shared_by_mark or storage.nodes is not None
 
 
 def discs_to_eject(state: ClusterState, config: GuestConfig, target: str) -> dict[str, str]:
@@ -45,7 +46,7 @@ def discs_to_eject(state: ClusterState, config: GuestConfig, target: str) -> dic
     for disc in inserted_images(config):
         storage = state.storage(disc.storage or "")
         is_on_target = storage is not None and storage.shared and storage.on(target)
-        if is_on_target and disc.volid not in config.absent:
+        if is_on_target and disc.volid not in config.absent and not config.lacks_iso_on(target, disc.volid):
             continue
         if not why_disc_stays(config, disc.key):
             found[disc.key] = disc.volid

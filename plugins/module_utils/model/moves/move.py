@@ -137,6 +137,14 @@ class MoveFacts:
         if self.discs:
             # A snapshot keeps its disc.
             listed = tuple(disk for disk in listed if disk.snapshots or disk.volid not in self.discs.values())
+        if config is not None and config.unshared_isos:
+            for disk in config.disks:
+                if config.lacks_iso_on(self.target.name, disk.volid):
+                    listed += (
+                        LocalDisk(
+                            volid=disk.volid, cdrom=True, attached=True, cloudinit=False, tpmstate=False, drive=disk.key
+                        ),
+                    )
         if config is None or config.type != "qemu" or not any(disk.shared for disk in config.disks):
             return listed
         return (*listed, *local_disks(self.state, config, flagged=True))

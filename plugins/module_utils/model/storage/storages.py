@@ -52,6 +52,11 @@ class Storage:
         return storage_type(self.type)
 
     @property
+    def shared_by_mark(self) -> bool:
+        """Whether only the option ``shared`` says that all nodes see the same volumes, and not the type."""
+        return self.shared and self.can.movable
+
+    @property
     def holds_disks(self) -> bool:
         """Whether guests can have disks on it."""
         return bool(accepted_disk_content(self.content))

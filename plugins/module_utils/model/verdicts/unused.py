@@ -191,7 +191,8 @@ class VolumeUsers:
         """Yield the reasons to keep a volume that has the name of a disk whose guest is on another node."""
         label = self._guest_label(config)
         jobs = self.state.jobs_of(config.vmid)
-        if storage.type == ZFS and any(volume.node in (job.source, job.target) for job in jobs):
+        is_copied_by_jobs = storage.type == ZFS and disk.kind is not DiskKind.CLOUDINIT
+        if is_copied_by_jobs and any(volume.node in (job.source, job.target) for job in jobs):
             yield VolumeUse.REPLICA, f"it is the replica of {label}"
         if self._may_be_shared(storage, volume.node, config.node):
             yield (
