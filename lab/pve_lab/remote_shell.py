@@ -17,6 +17,7 @@ from pve_lab.control import execute, shell_command
 from pve_lab.errors import Die, Exit
 from pve_lab.guests.migrate.numbers import dd_line
 from pve_lab.guests.migrate.transport import SSH_STREAM
+from pve_lab.pve import huge_pages
 from pve_lab.pve.cluster import Cluster
 from pve_lab.pve.disk_data import read_disk, write_disk
 from pve_lab.pve.node import Node
@@ -96,6 +97,8 @@ def ssh(cluster: Cluster, node: Node, words: list[str]) -> str:
 @shell_command("cat")
 def cat(cluster: Cluster, node: Node, words: list[str]) -> str:
     path = words[0]
+    if path == huge_pages.FREE:
+        return f"{huge_pages.free_pages(cluster, node)}\n"
     if path == "/proc/stat":
         return f"btime {int(node.boot_time)}\n"
     text = cluster.fs.read(path.removeprefix("/etc/pve/")) if path.startswith("/etc/pve/") else node.files.get(path)

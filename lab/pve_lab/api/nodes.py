@@ -13,6 +13,7 @@ from pve_lab.ha.shell import node_maintenance
 from pve_lab.ha.shutdown import shut_down
 from pve_lab.http.router import Call, Param, route
 from pve_lab.http.router import check as needs
+from pve_lab.pve import huge_pages
 from pve_lab.pve.memory import Pages, pages_of
 from pve_lab.pve.pvestatd import node_load
 from pve_lab.pve.releases import IDENTITY
@@ -73,7 +74,9 @@ def maintenance(call: Call) -> None:
 def status(call: Call) -> dict[str, Any]:
     node, cluster = call.node, call.cluster
     guests = [_guest_memory(call, vmid) for vmid in node.running]
-    used = min(node.memory, node.own_memory + sum(pages.held for pages in guests))
+    used = min(
+        node.memory, node.own_memory + huge_pages.untouched_bytes(cluster, node) + sum(pages.held for pages in guests)
+    )
     free = max(0, node.memory - used - node.memory // 50)
     load = node_load(node)
     disk_total, disk_used = node.rootfs

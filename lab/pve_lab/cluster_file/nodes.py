@@ -10,6 +10,7 @@ from typing import Any
 
 from pve_lab.cluster_file.cpus import read_cpu
 from pve_lab.cluster_file.reader import Map, as_int, as_names, as_rate, fail, suggestion
+from pve_lab.pve import huge_pages
 from pve_lab.pve.cluster import Cluster
 from pve_lab.pve.node import ARC_STATISTICS, Nic, Node, static_address
 from pve_lab.pve.parts import KINDS, equip, set_state
@@ -90,6 +91,8 @@ def _read_node(spec: Map, name: str, number: int, where: str) -> Node:
     if cache := spec.size("zfs_cache"):
         node.own_memory += cache
         node.files[ARC_STATISTICS] = f"size 4 {cache}\n"
+    if reserved := spec.size("hugepages"):
+        node.files[huge_pages.RESERVED] = f"{reserved // huge_pages.PAGE}\n"
     node.kernels = spec.names("kernels")
     node.pinned_kernel = spec.text("pinned_kernel", "")
     if spec.flag("reboot_required", False):

@@ -12,6 +12,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
+from pve_lab.pve import huge_pages
 from pve_lab.pve.formats import parse_guest_config, parse_property_string, parse_size
 from pve_lab.pve.memory import Pages, pages_of
 from pve_lab.pve.parts import is_down
@@ -149,6 +150,7 @@ class Pvestatd:
 
     def _node_values(self, node: Node, guests_memory: int) -> dict[str, Any]:
         total, used = node.rootfs
+        guests_memory += huge_pages.untouched_bytes(self._cluster, node)
         return {
             "cpu": node_load(node), "maxcpu": node.cpu.cpus, "mem": min(node.memory, node.own_memory + guests_memory),
             "maxmem": node.memory, "disk": used, "maxdisk": total, "boot": node.boot_time,

@@ -9,6 +9,7 @@ from dataclasses import replace
 from typing import Any
 
 from ..common.quantity import format_size
+from ..model.cluster.huge_pages import covered_by_reserve, reserved_pages
 from ..model.cluster.memory import Load
 from ..model.cluster.resources import Guest, Node
 from ..model.moves.move import MoveFacts
@@ -67,6 +68,9 @@ def check_memory(move: MoveFacts) -> Iterator[Finding]:
     if not need.memory:
         return
     after = replace(move.state.memory_of(target), guests=present + need)
+    covered = _covered_by_huge_pages(move)
+    if covered:
+        after = replace(after, own=after.own - covered)
     evidence: dict[str, Any] = {"node": target.name, "needs": need.memory, "has": target.maxmem}
     evidence |= {"promised": present.least, "used": present.held}
     if after.left < 0:
@@ -78,6 +82,15 @@ def check_memory(move: MoveFacts) -> Iterator[Finding]:
             **evidence,
         )
         yield full if locks_its_memory(move) else full.unsure("guests may share pages, and the node may have swap")
+        return
+    if covered > after.left and any(pool.page_mib is None for pool in reserved_pages(move.state, target.name)):
+        yield MEMORY.found(
+            f"{guest.label} only fits on {target.name} if {format_size(covered - after.left)} of the memory in use"
+            " there are free huge pages, which the API does not show",
+            f"add {target.name} to the inventory, with SSH as root, to have that checked",
+            severity=Severity.WARN,
+            **evidence,
+        )
         return
     facts = move.state.facts(target.name)
     if facts is not None and facts.assumed_cache > after.left:
@@ -112,6 +125,15 @@ def check_memory(move: MoveFacts) -> Iterator[Finding]:
             headroom=move.thresholds.memory_headroom,
             **evidence,
         )
+
+
+def _covered_by_huge_pages(move: MoveFacts) -> int:
+    """Return what this guest and those before it take from the huge pages that the target has reserved."""
+    if not reserved_pages(move.state, move.target.name):
+        return 0
+    partners = filter(None, map(move.state.guest_of, move.precondition.dependents))
+    arriving = {move.guest.vmid, *move.arriving, *(partner.vmid for partner in partners)}
+    return covered_by_reserve(move.state, move.target.name, arriving, move.leaving)
 
 
 def check_cpu_count(move: MoveFacts) -> Iterator[Finding]:

@@ -198,14 +198,17 @@ def _check_same_lan(move: MoveFacts, nic: Nic, bridge: Interface) -> Iterator[Fi
 def _proof_of_another_lan(state: ClusterState, name: str, source: str, target: str) -> str:
     """Return how the nodes' addresses show that a bridge is in two networks; empty if they do not.
 
-    One LAN may have several subnets. So it only counts if one node has the other's subnet on another bridge.
+    One LAN may have several subnets. So it only counts if one node has the other's subnet on another bridge. Two
+    bridges that have one subnet on the same node are in one LAN.
     """
     subnets = {node: _subnets_of_bridges(state, node) for node in (source, target)}
     if subnets[source].get(name, set()) & subnets[target].get(name, set()):
         return ""
     for one, other in ((source, target), (target, source)):
         for bridge, found in sorted(subnets[other].items()):
-            if shared := found & subnets[one].get(name, set()):
+            shared = found & subnets[one].get(name, set())
+            is_one_lan = any(own.get(name, set()) & own.get(bridge, set()) for own in subnets.values())
+            if shared and not is_one_lan:
                 return f"{min(shared)} is on {name} of {one}, but on {bridge} of {other}"
     return ""
 

@@ -53,10 +53,12 @@ def check_script_files(move: MoveFacts) -> Iterator[Finding]:
             unsure=not certain,
         )
         yield found if certain else found.unsure(_UNSEEN)
+    if not config.after_restart.has_cloudinit:
+        return
     for snippet in config.snippets.values():
         if missing := _why_file_unavailable(move, snippet):
             why, certain = missing
-            blocks = restarts and config.has_cloudinit and (certain or not move.homeward)
+            blocks = restarts and (certain or not move.homeward)
             found = SNIPPET.found(
                 f"{label} needs the cloud-init snippet {snippet} (cicustom) for its next start. It is on {why}",
                 severity=None if blocks else Severity.WARN,

@@ -164,5 +164,8 @@ def _with_own_memory_of(earlier: ClusterState, state: ClusterState, relieved: Co
     for facts in state.node_facts:
         if facts.name in relieved and facts.name in before and facts.memory_own is not None:
             before[facts.name] = min(before[facts.name], facts.memory_own)
-    nodes = (replace(facts, memory_own=before.get(facts.name, facts.memory_own)) for facts in state.node_facts)
-    return replace(state, node_facts=tuple(nodes))
+    nodes = {facts.name: facts for facts in state.node_facts}
+    for old in earlier.node_facts:
+        if old.name in nodes and old.name in before:
+            nodes[old.name] = replace(nodes[old.name], memory_own=before[old.name], huge_pages=old.huge_pages)
+    return replace(state, node_facts=tuple(nodes.values()))

@@ -40,6 +40,7 @@ from .discs import DiscReading
 from .guest_times import GuestTimesReading
 from .guests import GuestReading
 from .history import HistoryReading
+from .huge_pages import with_huge_pages
 from .mappings import MappingReading
 from .memory import memory_fields
 from .networks import with_network_evidence
@@ -116,6 +117,7 @@ def collect_snapshot(session: Session, wanted: SnapshotParts, seen: Resources | 
             fields["nodes"] = with_cordons(seen.nodes, fields["cordons"])
             if "node_facts" in wanted.parts:
                 fields |= memory_fields(reader, fields, seen.guests)
+                fields["node_facts"] = with_huge_pages(session, fields["node_facts"], chosen, fields["guest_configs"])
             if "ceph" in wanted.parts:
                 fields["ceph"] = read_ceph_part(reader, [node.name for node in seen.nodes], fields["node_facts"])
             unknown = reader.unknown

@@ -16,7 +16,7 @@ from .node_facts import NodeFacts
 from .resources import Guest
 
 _GIB = 2**30
-_LEAST_OWN = 2 * _GIB
+LEAST_OWN = 2 * _GIB
 """Bytes that Proxmox VE needs without guests, Ceph and caches."""
 
 
@@ -115,7 +115,7 @@ def estimate_vm_memory(facts: NodeFacts, guests: Sequence[Guest], windows: Colle
     if any(vm.memhost for vm in vms):
         hidden = facts.memory_shared - sum(max(0, vm.mem - vm.memhost) for vm in vms)
     else:
-        hidden = used_beside(facts, guests) - _LEAST_OWN
+        hidden = used_beside(facts, guests) - LEAST_OWN
         vms = [vm for vm in vms if vm.vmid in windows]
     sizes = {}
     weight = sum(vm.memory_in_use for vm in vms)
@@ -147,4 +147,4 @@ def _assumed_zfs_cache(facts: NodeFacts, storages: Iterable[Storage], total: int
     if not any(storage.type == ZFS and facts.name in (storage.nodes or (facts.name,)) for storage in storages):
         return 0
     limit = min(total // 10, 16 * _GIB) if "ceph" in facts.packages else total // 2
-    return min(limit, beside_guests - _LEAST_OWN)
+    return min(limit, beside_guests - LEAST_OWN)

@@ -51,6 +51,20 @@ class Cpu:
 
 
 @dataclass(frozen=True, slots=True)
+class HugePages:
+    """The huge pages of one size that a node has reserved. The API counts the free ones as used memory.
+
+    :ivar page_mib: the size of a page. None if the node could not be asked; ``free`` is then the most that it may have.
+    :ivar free: the bytes that no VM has.
+    :ivar taken: the bytes that the known VMs of the node had at that time.
+    """
+
+    page_mib: int | None
+    free: int
+    taken: int = 0
+
+
+@dataclass(frozen=True, slots=True)
 class NodeFacts:
     """A node's details. What could not be read is None or empty and listed in the snapshot's ``unknown``.
 
@@ -59,7 +73,8 @@ class NodeFacts:
     ``links`` are corosync's addresses of the node, link 0 first. ``updates`` are the versions that ``packages`` and the
     kernel can be upgraded to. ``network`` says how far ``interfaces`` can be trusted. ``memory_own`` is what the
     node needs for itself, and ``zfs_cache`` is only read where that is much. ``assumed_cache`` is left
-    out of the former without proof; see :mod:`memory`. ``memory_shared`` is what KSM saves.
+    out of the former without proof; see :mod:`memory`. ``memory_shared`` is what KSM saves. ``huge_pages`` are only
+    read if a VM of another node needs some; the free ones are a part of ``memory_own``.
     """
 
     name: NodeName
@@ -85,6 +100,7 @@ class NodeFacts:
     interfaces: tuple[Interface, ...] | None = None
     links: tuple[Address, ...] = ()
     network: NetworkEvidence = field(default_factory=NetworkEvidence)
+    huge_pages: tuple[HugePages, ...] = ()
 
     def newest_machine(self, kind: str) -> Machine | None:
         """Return the newest machine type of ``i440fx`` or ``q35``, None if unknown."""

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field, replace
 from ...checks.capacity import MEMORY
 from ...checks.receiving_pool import usable_bytes
 from ...common.quantity import format_size
+from ...model.cluster.huge_pages import covered_by_reserve
 from ...model.cluster.memory import NodeMemory
 from ...model.cluster.resources import Guest
 from ...model.cluster.thresholds import Thresholds
@@ -34,12 +35,14 @@ class ResourceNeed:
     """What a guest takes where it arrives: memory, bytes by storage, and PCI devices by mapping.
 
     :ivar unused: the part of the assigned ``memory`` that it does not use.
+    :ivar huge: the part that is in huge pages; None if that is unknown, and left to the checks.
     """
 
     memory: int = 0
     disks: Mapping[str, int] = field(default_factory=dict)
     devices: Mapping[str, int] = field(default_factory=dict)
     unused: int = 0
+    huge: int | None = None
 
     @classmethod
     def memory_of(cls, guests: Iterable[Guest]) -> ResourceNeed:
@@ -53,20 +56,23 @@ class ResourceNeed:
 
     @classmethod
     def total(cls, needs: Iterable[ResourceNeed]) -> ResourceNeed:
-        memory = unused = 0
+        memory = unused = huge = 0
         disks = Counter[str]()
         devices = Counter[str]()
         for need in needs:
             memory += need.memory
             unused += need.unused
+            huge += need.huge or 0
             disks.update(need.disks)
             devices.update(need.devices)
-        return cls(memory, disks, devices=devices, unused=unused)
+        return cls(memory, disks, devices=devices, unused=unused, huge=huge)
 
     @classmethod
     def to_start(cls, guest: Guest, config: GuestConfig | None) -> ResourceNeed:
         """Return the memory and devices that the guest needs in order to start."""
-        return cls(guest.maxmem, devices=wanted_device_counts(config), unused=guest.maxmem - guest.memory_in_use)
+        huge = guest.maxmem if config is not None and config.hugepages else 0
+        unused = guest.maxmem - guest.memory_in_use
+        return cls(guest.maxmem, devices=wanted_device_counts(config), unused=unused, huge=huge)
 
 
 def resources_for_move(facts: MoveFacts) -> ResourceNeed:
@@ -96,6 +102,8 @@ class Ledger:
     :ivar memory: the bytes that are assigned, of which guests do not use ``unused``.
     :ivar accepted: the IDs from :data:`OVERCOMMITS` that the user accepts. While the ledger is ``relaxed``, it leaves
         these limits to the checks altogether.
+    :ivar pages: the bytes of the free huge pages that nodes have reserved. They are not part of ``sizes``.
+    :ivar huge: the bytes in huge pages that guests have brought to those nodes.
     """
 
     sizes: dict[str, int]
@@ -106,6 +114,8 @@ class Ledger:
     devices: dict[tuple[str, str], int] = field(default_factory=dict)
     accepted: frozenset[str] = frozenset()
     unused: dict[str, int] = field(default_factory=dict)
+    pages: dict[str, int] = field(default_factory=dict)
+    huge: dict[str, int] = field(default_factory=dict)
 
     @classmethod
     def of(cls, state: ClusterState, thresholds: Thresholds, accept: Collection[str] = (), spare: float = 0) -> Ledger:
@@ -115,6 +125,7 @@ class Ledger:
         """
         loads = state.loads
         nodes = {node.name: state.memory_of(node) for node in state.nodes}
+        reserving = [facts for facts in state.node_facts if facts.huge_pages]
         return cls(
             {name: _memory_for_guests(memory, spare, 0) for name, memory in nodes.items()},
             {name: _memory_for_guests(memory, spare, thresholds.memory_headroom) for name, memory in nodes.items()},
@@ -127,19 +138,32 @@ class Ledger:
             devices=free_devices(state),
             accepted=OVERCOMMITS.intersection(accept),
             unused={name: load.memory - load.held for name, load in loads.items()},
+            pages={facts.name: sum(pool.free for pool in facts.huge_pages) for facts in reserving},
+            huge={facts.name: covered_by_reserve(state, facts.name) for facts in reserving},
         )
 
     def copy(self) -> Ledger:
         """Return a ledger in which guests can be placed without changing this one."""
         return replace(
-            self, memory=dict(self.memory), unused=dict(self.unused), free=dict(self.free), devices=dict(self.devices)
+            self,
+            memory=dict(self.memory),
+            unused=dict(self.unused),
+            free=dict(self.free),
+            devices=dict(self.devices),
+            huge=dict(self.huge),
         )
 
-    def memory_left(self, node: str) -> int:
-        """Return the bytes that further guests may take; negative if too much is taken."""
+    def memory_left(self, node: str, huge: int = 0) -> int:
+        """Return the bytes that further guests may take; negative if too much is taken.
+
+        :param huge: how many of their bytes are in huge pages.
+        """
+        taken = self.memory.get(node, 0)
+        if node in self.pages:
+            taken -= max(0, min(self.pages[node], self.huge[node] + huge))
         if self.relaxed:
-            return self.sizes.get(node, 0) - self.memory.get(node, 0) + self.unused.get(node, 0)
-        return self.limits.get(node, 0) - self.memory.get(node, 0)
+            return self.sizes.get(node, 0) - taken + self.unused.get(node, 0)
+        return self.limits.get(node, 0) - taken
 
     def memory_taken_by(self, need: ResourceNeed) -> int:
         """Return the bytes that count against :meth:`memory_left`."""
@@ -149,7 +173,8 @@ class Ledger:
         """Return whether the node has enough memory, devices and storage left for ``need``."""
         waived = self.accepted if self.relaxed else ()
         is_limited = need.memory and self.sizes.get(node) and MEMORY.id not in waived
-        if is_limited and self.memory_taken_by(need) > self.memory_left(node):
+        huge = need.memory if need.huge is None else need.huge
+        if is_limited and self.memory_taken_by(need) > self.memory_left(node, huge):
             return False
         if need.devices and self.lacking_device(node, need):
             return False
@@ -173,6 +198,8 @@ class Ledger:
         """Subtract ``need`` from what the node has left."""
         self.memory[node] = self.memory.get(node, 0) + times * need.memory
         self.unused[node] = self.unused.get(node, 0) + times * need.unused
+        if need.huge and node in self.huge:
+            self.huge[node] += times * need.huge
         for storage, size in need.disks.items():
             if (storage, node) in self.free:
                 self.free[storage, node] -= times * size

@@ -16,6 +16,7 @@ from ...checks.capacity import MEMORY
 from ...checks.receiving_pool import usable_bytes
 from ...common.grouped import group_by_key
 from ...common.quantity import format_size, join_with_and
+from ...model.cluster.huge_pages import covered_by_reserve, reserved_pages
 from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import GuestConfig
 from ...model.moves.move import Mode
@@ -54,6 +55,8 @@ class _Replay:
     used: dict[Place, int] = field(default_factory=dict)
     shared: dict[Place, int] = field(default_factory=dict)
     """The bytes that KSM saves. Guests that leave a node only free memory beyond that."""
+    covered: dict[str, int] = field(default_factory=dict)
+    """The bytes that guests have in the reserved huge pages of each node, and that ``used`` leaves out."""
     limit: dict[Place, int] = field(default_factory=dict)
     known: dict[str, Version] = field(default_factory=dict)
     broken: list[str] = field(default_factory=list)
@@ -115,6 +118,7 @@ def _initial_replay(state: ClusterState, policy: Policy, releases_only: bool) ->
         replay.used[node.name, ""] = state.memory_of(node).needed
         replay.shared[node.name, ""] = state.loads[node.name].shared
         replay.limit[node.name, ""] = node.maxmem
+        _recount_huge_pages(replay, node.name)
     for item in state.storage_status:
         if item.active and item.total:
             place = (item.node, item.storage)
@@ -154,8 +158,19 @@ def _replay_move_start(replay: _Replay, move: Move, moment: float) -> None:
         replay.broken.append(f"{move.label} would be in two migrations at the same time.")
     replay.moving[guest.vmid] = move.target
     _check_rules(replay, guest, move)
+    _recount_huge_pages(replay, move.target)
     for place, size in _room_taken(replay, guest, move, move.target).items():
         _add_usage(replay, place, size, moment, move)
+
+
+def _recount_huge_pages(replay: _Replay, node: str) -> None:
+    """Take out of a node's used memory what its guests have in reserved huge pages, which count as used already."""
+    if not reserved_pages(replay.state, node):
+        return
+    here = [vmid for vmid, name in (*replay.where.items(), *replay.moving.items()) if name == node]
+    covered = covered_by_reserve(replay.state, node, arriving=here, leaving=replay.where)
+    replay.used[node, ""] -= covered - replay.covered.get(node, 0)
+    replay.covered[node] = covered
 
 
 def _check_rules(replay: _Replay, guest: Guest, move: Move) -> None:
@@ -223,6 +238,7 @@ def _replay_move_end(replay: _Replay, move: Move) -> None:
         holders.discard(move.source)
         holders.add(move.target)
     replay.where[guest.vmid] = move.target
+    _recount_huge_pages(replay, move.source)
     if move.storage_map and (config := replay.configs.get(guest.vmid) or replay.state.config(guest.vmid)):
         replay.configs[guest.vmid] = with_storages(config, move.storage_map)
 

@@ -10,6 +10,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.di
     _monitor_command,
     _mounts_command,
 )
+from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.huge_pages import read_free_pages
+from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.reservations import _list_zvols
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
 from ansible_collections.pve.mobility.plugins.module_utils.model.moves.discs import parse_disc_mounted, parse_tray_locks
 from tests.helpers.recovery_case import alive, datasets, vm
@@ -116,3 +118,13 @@ def test_a_repair_sets_one_volume_aside_and_deletes_another(start):
     (kept,) = (name for name in datasets(lab, "pve2") if name.startswith("kept-"))
     assert kept.endswith("vm-100-disk-0")
     assert all(disk.snapshots for name, disk in datasets(lab, "pve2").items() if name != kept)
+
+
+def test_the_shell_shows_reservations_and_huge_pages(start):
+    lab = alive({100: vm(replicate=[])}, nodes=["pve1"])
+    sh(lab, "pve1", "zfs set refreservation=1G tank/vm-100-disk-0")
+    root = start(lab).roots["pve1"]
+    host = ScriptHost("pve1", lambda script: Output(0, root.sh(script)))
+    assert _list_zvols(host, "pve1")["tank/vm-100-disk-0"].reserved == 2**30
+    sizes = root.sh("ls /sys/kernel/mm/hugepages || true").split()
+    assert (2 in read_free_pages(host, "pve1")) == ("hugepages-2048kB" in sizes)
