@@ -8,7 +8,6 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from pve_lab.pve.memory import pages_of
-from pve_lab.pve.pvestatd import guest_memory
 
 if TYPE_CHECKING:
     from pve_lab.pve.cluster import Cluster
@@ -37,4 +36,4 @@ def _users(cluster: Cluster, node: Node) -> Iterator[tuple[Running, int]]:
     for process in node.running.values():
         entry = cluster.guest(process.vmid)
         if entry is not None and cluster.config(entry).current.get("hugepages") == "2":
-            yield process, guest_memory(cluster.config(entry), entry.type)
+            yield process, cluster.statd.maxmem(entry)

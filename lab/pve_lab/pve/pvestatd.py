@@ -16,6 +16,7 @@ from pve_lab.pve import huge_pages
 from pve_lab.pve.formats import parse_guest_config, parse_property_string, parse_size
 from pve_lab.pve.memory import Pages, pages_of
 from pve_lab.pve.parts import is_down
+from pve_lab.pve.pmxcfs import VmEntry
 
 if TYPE_CHECKING:
     from pve_lab.pve.cluster import Cluster
@@ -147,6 +148,10 @@ class Pvestatd:
         report = GuestReport(now, node.name, values, text, running, old)
         view.guests[vmid] = report
         return report
+
+    def maxmem(self, entry: VmEntry) -> int:
+        """The bytes that are reported as the memory of a guest."""
+        return guest_memory(self._cluster.config(entry), entry.type)
 
     def _node_values(self, node: Node, guests_memory: int) -> dict[str, Any]:
         total, used = node.rootfs
