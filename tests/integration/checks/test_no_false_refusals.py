@@ -27,7 +27,7 @@ def start(guests, nodes=("pve1", "pve2"), **more):
 
 def severities(lab, finding, target="pve2", **options):
     result = task(lab, "migrate", guest="100", target=target, **options)
-    return [item["severity"] for item in result.get("failure", result)["findings"] if item["id"] == finding]
+    return [item["severity"] for item in result["findings"] if item["id"] == finding]
 
 
 @pytest.mark.parametrize("bridge", ["vmbr0", "vmbr1"])

@@ -90,5 +90,5 @@ def test_an_iso_on_a_directory_that_is_only_marked_as_shared_is_local_where_it_i
     lab.advance(600)
     assert "local-media" in fails(lab, "migrate", features=["everyday"], guest="100", target="pve2")
     assert task(lab, "migrate", guest="100", target="pve2", accept=["local-media"])["failure"]["kind"] == "task_failed"
-    assert not succeeds(lab, "migrate", guest="100", target="pve3", eject=True)["ejected"]
+    assert succeeds(lab, "migrate", guest="100", target="pve3", check=True)["changed"]
     assert list(succeeds(lab, "migrate", guest="100", target="pve2", eject=True)["ejected"]) == ["ide2"]

@@ -14,6 +14,8 @@ from tests.helpers.client import Lab
 from tests.helpers.wire import scratch
 from tests.integration.advice import paste
 from tests.integration.checks import audits
+from tests.integration.predictions.afterwards import judge
+from tests.integration.predictions.draw_calls import draw_call_with_defaults
 
 STORAGES = {
     "tank": {"type": "zfspool", "pool": "tank", "size": "1T"},
@@ -273,3 +275,10 @@ def test_a_migration_does_not_put_a_disk_where_its_job_cannot_copy_it():
     succeeds(lab, "migrate", accept=["disk-leaves-replication"], **move)
     lab.advance(3600)
     assert lab.get("/nodes/pve3/replication")[0]["fail_count"]
+
+
+@pytest.mark.parametrize("first", range(0, 150, 50))
+def test_random_calls_with_thick_storages_skipped_disks_and_firmware(first):
+    verdicts = {seed: judge(draw_call_with_defaults(seed)) for seed in range(first, first + 50)}
+    assert {seed: broken for seed, (_end, broken) in verdicts.items() if broken} == {}
+    assert {"changed", "warned", "refused"} <= {end for end, _broken in verdicts.values()}

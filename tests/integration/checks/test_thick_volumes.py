@@ -32,7 +32,7 @@ def start(free_gib, *, source_gib=900, data="140G"):
 
 
 def refusal(result):
-    (found,) = (item for item in result["failure"]["findings"] if item["severity"] == "block")
+    (found,) = (item for item in result["findings"] if item["severity"] == "block")
     return found
 
 
@@ -49,7 +49,7 @@ def test_a_thick_replica_that_fills_its_pool_needs_a_consent(sparse_now, access)
 
 
 @pytest.mark.parametrize(
-    ("free", "source", "warnings"), [(370, 900, ["space-headroom"]), (500, 346, ["space-source"]), (500, 500, [])]
+    ("free", "source", "warnings"), [(356, 900, ["space-headroom"]), (500, 346, ["space-source"]), (500, 500, [])]
 )
 def test_both_pools_keep_their_headroom_or_are_warned_of(free, source, warnings):
     result = succeeds(start(free, source_gib=source), "replication_job", **TO_PVE2)

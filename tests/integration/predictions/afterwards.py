@@ -20,7 +20,8 @@ from tests.helpers.by_token import session_of, task
 from tests.helpers.client import Lab
 from tests.helpers.inprocess import reading
 from tests.helpers.wire import scratch
-from tests.integration.predictions.draw_calls import draw_call
+from tests.integration.predictions.draw import GUEST
+from tests.integration.predictions.draw_calls import draw_call, draw_call_with_defaults
 
 HOUR = 3600
 HARMLESS = {"disk-replica-lost", "replica-full-copy", "thin-lost", "snapshots-unsupported", "pending-changes"}
@@ -29,6 +30,8 @@ HARMLESS = {"disk-replica-lost", "replica-full-copy", "thin-lost", "snapshots-un
 
 def start(call):
     lab = Lab.from_dict(copy.deepcopy(call.cluster))
+    for storage in call.made_sparse:
+        lab.put(f"/storage/{storage}", {"sparse": 1})
     lab.advance(60)
     return lab
 
@@ -39,16 +42,35 @@ def audit(lab):
 
 
 def troubles(lab):
-    """Return the jobs that fail, the audit's blocking findings, and the guests that do not start again."""
+    """Return failing jobs, full ZFS pools, the audit's blocking findings, and the guests that do not start again."""
     found = {f"the audit blocks: {item.id}" for item in audit(lab) if item.severity is Severity.BLOCK}
     cluster = lab.cluster
     nodes = [node.name for node in cluster.nodes.values() if node.up and cluster.quorate(node)]
     for node in nodes:
         jobs = lab.get(f"/nodes/{node}/replication", node=node)
         found |= {f"job {job['id']} fails" for job in jobs if job["fail_count"]}
+    for node, name, place in cluster.storages.backings():
+        if place.kind == "zfspool" and place.avail < place.size // 100:
+            found.add(f"{name} on {node} is full")
     for vmid, guest in list(cluster.fs.vmlist.items()):
         if guest.node in nodes and not restarts(lab, guest):
             found.add(f"{vmid} does not start")
+    return found
+
+
+def broken_promises(lab, call, result):
+    """Return the new replicas that lack their boot disk, and the disks that lack the wanted format."""
+    cluster = lab.cluster
+    config = cluster.config(cluster.guest(GUEST)).current
+    volids = {key: config[key].partition(",")[0] for key in ("scsi0", "efidisk0", "tpmstate0") if key in config}
+    found = set()
+    for job in result.get("jobs", ()):
+        is_new = job["id"] in result["created"] and "replicate=0" in config.get("scsi0", "")
+        if is_new and cluster.storages.find(volids["scsi0"], job["target"]) is None:
+            found.add(f"the replica on {job['target']} lacks the boot disk")
+    if wanted := call.options.get("format"):
+        unnamed = [key for key in volids if key not in str(result["warnings"])]
+        found |= {f"{key} is not {wanted}" for key in unnamed if not volids[key].endswith(wanted)}
     return found
 
 
@@ -83,6 +105,7 @@ def judge(call):
         untouched.advance(HOUR)
         broken -= troubles(untouched)
         broken -= {f"job {job} fails" for job in result.get("created", ())}
+    broken |= broken_promises(lab, call, result)
     if again["changed"] or again.get("failed"):
         broken.add(f"a second call is not ok: {again.get('msg', 'changed')}")
     return "changed" if result["changed"] else "ok", broken
@@ -95,11 +118,11 @@ def main():
     options = parser.parse_args()
     counts = Counter()
     for seed in range(options.first, options.first + options.cases):
-        call = draw_call(seed)
-        end, broken = judge(call)
-        counts["wrong" if broken else end] += 1
-        if broken:
-            print(f"seed {seed}: {'; '.join(sorted(broken))}\n{call.text()}", flush=True)
+        for call in (draw_call(seed), draw_call_with_defaults(seed)):
+            end, broken = judge(call)
+            counts["wrong" if broken else end] += 1
+            if broken:
+                print(f"seed {seed}: {'; '.join(sorted(broken))}\n{call.text()}", flush=True)
     print(", ".join(f"{count} {end}" for end, count in counts.most_common()))
     return int(counts["wrong"] > 0)
 

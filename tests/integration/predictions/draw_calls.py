@@ -18,9 +18,12 @@ class Call:
     cluster: dict
     module: str
     options: dict
+    made_sparse: tuple = ()
+    """The storages that become sparse when they have their volumes."""
 
     def text(self):
-        return f"# {self.module}: {self.options}\n" + yaml.safe_dump(self.cluster, default_flow_style=None, width=120)
+        head = f"# {self.module}: {self.options}; made sparse: {self.made_sparse}\n"
+        return head + yaml.safe_dump(self.cluster, default_flow_style=None, width=120)
 
 
 def draw_call(seed):
@@ -35,6 +38,30 @@ def draw_call(seed):
             continue
         module, options = rng.choice([_migrate, _move_disk, _move_disk, _replication_job])(rng, cluster)
         return Call(cluster, module, {"guest": str(GUEST), **options})
+
+
+def draw_call_with_defaults(seed):
+    """Draw what other tools leave behind: thick storages, disks with replicate=0, and EFI and TPM disks."""
+    rng = random.Random(f"defaults {seed}")
+    cluster = _cluster_with_replicas(rng)
+    size = rng.randint(8, 24)
+    data = rng.randint(1, size)
+    guest = {"node": "pve1", "memory": "1G", "running": rng.random() < 0.5}
+    guest["disks"] = {"scsi0": {"storage": "tank", "size": f"{size}G", "used": f"{data}G"}}
+    if rng.random() < 0.3:
+        guest["disks"]["scsi0"] = f"tank:{size}G,replicate=0"
+    if rng.random() < 0.3:
+        guest["disks"]["scsi1"] = rng.choice(["tank:1G", "tank:1G,replicate=0"])
+    guest |= rng.choice([{}, {"efidisk": "tank"}, {"efidisk": "tank", "tpm": "tank"}])
+    is_thin = rng.random() < 0.3
+    free = rng.choice([data + 1, size + 1, size + data + 1, size + data + 1, 80])
+    tank = {"thin": is_thin, "sparse": is_thin, "per_node": {"pve2": {"used": f"{100 - free}G"}}}
+    made_sparse = ("tank",) if not is_thin and rng.random() < 0.3 else ()
+    cluster["storages"]["tank"] |= tank
+    cluster["storages"]["files"] = LOCAL["dir"] | {"path": "/srv/files", "size": "100G"}
+    cluster["guests"] = {GUEST: guest}
+    module, options = rng.choice([_migrate, _move_disk, _convert, _replication_job, _replication_job])(rng, cluster)
+    return Call(cluster, module, options | {"guest": str(GUEST)}, made_sparse)
 
 
 def _cluster_with_replicas(rng):
@@ -110,6 +137,11 @@ def _move_disk(rng, cluster):
     disks = rng.sample(keys, rng.randint(1, len(keys))) if keys else ["scsi0"]
     storage = rng.choice(_storages(cluster))
     return "move_disk", {"disk": disks, "storage": storage, "delete": rng.random() < 0.5, "allow_stop": True}
+
+
+def _convert(rng, _cluster):
+    options = {"disk": "all", "storage": "files", "format": "qcow2", "allow_stop": True}
+    return "move_disk", options | {"delete": rng.random() < 0.5}
 
 
 def _replication_job(rng, cluster):

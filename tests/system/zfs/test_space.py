@@ -81,7 +81,7 @@ def test_the_use_of_a_first_replica_is_predicted_within_a_tenth(real_pools, thic
     place = lab.cluster.storages.local("pve2", "tank")
     place.other = place.size - 100 * MIB
     job = {"guest": "100", "target": "pve2", "schedule": "5:00"}
-    (found,) = task(lab, "replication_job", features=["replication"], **job)["failure"]["findings"]
+    (found,) = task(lab, "replication_job", features=["replication"], **job)["findings"]
     succeeds(lab, "replication_job", accept=[found["id"]], wait_for_sync=True, **job)
     predicted, real = found["evidence"]["needed"], zfs.get("pve2", DISK, "used")
     print(f"predicted {predicted}, real {real}")

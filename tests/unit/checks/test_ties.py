@@ -59,9 +59,12 @@ PORTABLE = """
 """
 
 
+CLOUDINIT = {"ide3": "ceph:vm-104-cloudinit,media=cdrom"}
+
+
 def vm(**config: Any) -> MoveFacts:
     mine = replace(TANK, id="mine", where="mine", nodes=("pve1",))
-    return move(VM, VM_DISK | config, state={"storages": (*STORAGES, mine)})
+    return move(VM, VM_DISK | CLOUDINIT | config, state={"storages": (*STORAGES, mine)})
 
 
 def controller(guest: Any) -> MoveFacts:
@@ -70,7 +73,7 @@ def controller(guest: Any) -> MoveFacts:
 
 def snippet(*nodes: str) -> MoveFacts:
     seen = tuple(SeenVolume(node, "local:snippets/web.yml") for node in nodes)
-    return move(VM, VM_DISK | {"cicustom": "user=local:snippets/web.yml"}, state={"volumes": seen})
+    return move(VM, VM_DISK | CLOUDINIT | {"cicustom": "user=local:snippets/web.yml"}, state={"volumes": seen})
 
 
 FIXTURES = [
