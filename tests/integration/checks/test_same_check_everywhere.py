@@ -83,7 +83,7 @@ def test_the_cloud_init_volume_of_a_migration_in_progress_is_not_old():
 
 
 def test_an_iso_on_a_directory_that_is_only_marked_as_shared_is_local_where_it_is_missing():
-    guest = {"node": "pve1", "disk": "shared:2G", "iso": "local:iso/tools.iso"}
+    guest = {"node": "pve1", "disk": "shared:2G", "iso": "local:iso/tools.iso", "agent": 1}
     copy = {"storage": "local", "node": "pve3", "volume": "iso/tools.iso", "size": "1G"}
     lab = Lab.from_dict({"nodes": NODES, "guests": {100: guest}, "volumes": [copy]})
     lab.put("/storage/local", {"shared": 1})
