@@ -81,7 +81,7 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
-schema: {description: Version of the format of this result., returned: success, type: int, sample: 7}
+schema: {description: Version of the format of this result., returned: success, type: int, sample: 8}
 parts: {description: The parts that were read., returned: success, type: list, elements: str, sample: [nodes, guests]}
 all_guests: {description: Whether O(guests) left no guest out., returned: success, type: bool, sample: true}
 unknown:

@@ -27,7 +27,7 @@ from pve_lab.snapshot.votes import votes
 
 __all__ = ["SCHEMA", "ClusterFileError", "document", "read_snapshot"]
 
-SCHEMA = 7
+SCHEMA = 8
 """The newest version of the format that is understood."""
 
 

@@ -9,11 +9,11 @@ from dataclasses import replace
 from typing import Any
 
 from ..common.quantity import format_size
-from ..model.cluster.huge_pages import covered_by_reserve, reserved_pages
 from ..model.cluster.memory import Load
 from ..model.cluster.resources import Guest, Node
 from ..model.moves.move import MoveFacts
 from ..model.state import ClusterState
+from ..model.verdicts.huge_pages import covered_by_reserve, reserved_pages
 from .finding import Finding, Kind, Severity
 
 MEMORY = Kind.of_target("memory", Severity.BLOCK, "first migrate or shut down other guests there")

@@ -37,10 +37,10 @@ from .replication.replica_evidence import ReplicaEvidence
 from .software.release import GUEST_IDENTITY, parse_version
 from .storage.storages import SeenVolume, Storage, StorageStatus
 
-SCHEMA = 7
+SCHEMA = 8
 """The version of a snapshot's shape. It grows when a reader of the old shape would misunderstand the new one.
 
-Schemas 1 to 6 lack only fields that have defaults.
+Schemas 1 to 7 lack only fields that have defaults.
 """
 
 PARTS: dict[str, tuple[str, ...]] = {

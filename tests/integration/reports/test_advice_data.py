@@ -290,7 +290,7 @@ def test_a_volume_that_stays_thick_under_a_thin_storage_id():
 
 
 def test_a_thick_volume_whose_snapshot_does_not_fit():
-    thick = STORAGES["tank"] | {"sparse": False, "size": "100G"}
+    thick = STORAGES["tank"] | {"sparse": False, "thin": False, "size": "100G"}
     disk = {"storage": "tank", "size": "60G", "used": "55G"}
     lab = start(more={"storages": {"tank": thick}}, disk=disk)
     options = {"guest": "100", "target": "pve2", "check": True}

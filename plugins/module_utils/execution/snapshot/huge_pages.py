@@ -8,11 +8,11 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
 from ...api.session import Session
-from ...model.cluster.huge_pages import bytes_in_pages
 from ...model.cluster.memory import LEAST_OWN
 from ...model.cluster.node_facts import HugePages, NodeFacts
 from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import GuestConfig
+from ...model.verdicts.huge_pages import bytes_in_pages
 from ..node.host import Host, ask_nodes
 
 _PAGE_MIB = (2, 1024)

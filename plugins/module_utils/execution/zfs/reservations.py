@@ -25,6 +25,8 @@ class ZvolSpace:
 
 def read_zvols(session: Session, nodes: Collection[str]) -> dict[str, dict[str, ZvolSpace]]:
     """Return the volumes by node and dataset, for those of the nodes whose shell answers."""
+    if session.host_of is None:
+        return {}
     now = session.clock.monotonic()
     due = [node for node in sorted(nodes) if node not in session.zvols or now - session.zvols[node][0] > _FRESH_S]
     answers = dict(ask_nodes(session, due, _list_zvols))

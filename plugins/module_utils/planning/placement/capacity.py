@@ -11,7 +11,6 @@ from dataclasses import dataclass, field, replace
 from ...checks.capacity import MEMORY
 from ...checks.receiving_pool import usable_bytes
 from ...common.quantity import format_size
-from ...model.cluster.huge_pages import covered_by_reserve
 from ...model.cluster.memory import NodeMemory
 from ...model.cluster.resources import Guest
 from ...model.cluster.thresholds import Thresholds
@@ -20,6 +19,7 @@ from ...model.moves.mapped_devices import free_devices, wanted_device_counts
 from ...model.moves.move import MoveFacts
 from ...model.moves.volume_transfer import Route
 from ...model.state import ClusterState
+from ...model.verdicts.huge_pages import covered_by_reserve
 
 NO_MEMORY = "no-memory"
 NO_STORAGE = "no-storage"

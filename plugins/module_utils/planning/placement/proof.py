@@ -16,7 +16,6 @@ from ...checks.capacity import MEMORY
 from ...checks.receiving_pool import usable_bytes
 from ...common.grouped import group_by_key
 from ...common.quantity import format_size, join_with_and
-from ...model.cluster.huge_pages import covered_by_reserve, reserved_pages
 from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import GuestConfig
 from ...model.moves.move import Mode
@@ -25,6 +24,7 @@ from ...model.moves.volume_transfer import Route, volume_transfers
 from ...model.software.release import Version
 from ...model.state import ClusterState
 from ...model.storage.storage_types import ZFS
+from ...model.verdicts.huge_pages import covered_by_reserve, reserved_pages
 from .affinity import Affinity
 from .capacity import NO_STORAGE
 from .home import Homes

@@ -6,9 +6,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from ..cluster.node_facts import HugePages
 from ..guests.guest_config import GuestConfig
 from ..state import ClusterState
-from .node_facts import HugePages
 
 
 def bytes_in_pages(configs: Iterable[GuestConfig], page_mib: int | None) -> int:
