@@ -289,3 +289,12 @@ def test_only_with_failback_a_guest_returns_to_its_preferred_node(leaves_by: str
     else:
         lab.put("/cluster/ha/resources/vm:100", {"failback": 1})
     assert settle(lab) == {"vm:100": "pve1"}
+
+
+@pytest.mark.parametrize("nofailback", [True, False])
+def test_a_new_manager_reads_the_failback_of_a_group_before_a_request(nofailback):
+    nodes = {"pve1": {"release": "8.4"}, "pve2": {"release": "9.3"}, "pve3": {"release": "9.3"}}
+    ha = {"master": "pve3", "groups": {"home": {"nodes": ["pve1"], "nofailback": nofailback}}}
+    lab = make({100: {"node": "pve1", "ha": {"group": "home"}}}, nodes, ha=ha)
+    lab.post("/cluster/ha/resources/vm:100/migrate", {"node": "pve2"})
+    assert settle(lab) == {"vm:100": "pve2" if nofailback else "pve1"}

@@ -10,7 +10,7 @@ from pve_lab.control import Control
 from pve_lab.pve import twice
 from pve_lab.state_dir import load_state, save
 from tests.helpers.client import Lab
-from tests.lab.ha_cluster import make, service, shell
+from tests.lab.ha_cluster import make, service, shell, tasks
 
 MAINTENANCE = ("ha-manager", "crm-command", "node-maintenance", "enable", "pve1")
 
@@ -139,3 +139,18 @@ def test_a_live_migration_is_no_second_copy():
     lab = make({100: {"node": "pve1"}})
     assert lab.wait_task(lab.post("/nodes/pve1/qemu/100/migrate", {"target": "pve2", "online": 1})) == "OK"
     assert not twice.listed(lab.cluster)
+
+
+@pytest.mark.parametrize(
+    ("moment", "refusal"), [("", "cluster not ready - no quorum?"), ("start remote tunnel", "no quorum on target node")]
+)
+def test_no_vm_migrates_live_to_it(moment, refusal):
+    lab = make({100: {"node": "pve2"}})
+    lab.post("/nodes/pve2/qemu/100/migrate", {"target": "pve1", "online": 1})
+    [task] = tasks(lab, "qmigrate")
+    while moment not in " ".join(task.lines):
+        lab.advance(0.1)
+    leave(lab)
+    lab.advance(120)
+    assert refusal in " ".join(task.lines)
+    assert lab.cluster.guest(100).node == "pve2" and 100 in lab.cluster.nodes["pve2"].running

@@ -62,7 +62,7 @@ class Manager:
             self.log("master seems offline")
             return
         groups.try_migration(self)
-        config = self._config()
+        config = self.config()
         added = self._adopt(config) if self.status.disarm is None else []
         crs = parse_property_string(self.cluster.options().get("crs", ""), "ha")
         mode = crs.get("ha", "basic")
@@ -104,7 +104,7 @@ class Manager:
             self.log(message)
         self.nodes.messages.clear()
 
-    def _config(self) -> dict[str, Resource]:
+    def config(self) -> dict[str, Resource]:
         """The resources; a group's ``nofailback`` goes for those that are in it."""
         own, known = resources(self.cluster), groups_of(self.cluster)
         if not known:

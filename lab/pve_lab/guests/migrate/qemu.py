@@ -200,6 +200,8 @@ class QemuMigration(Migration):
         self.log("start remote tunnel")
         yield from self.pause(0.95)
         yield from self.connect()
+        if not self.cluster.quorate(self.target):
+            raise Die("can't open tunnel - no quorum on target node")
         self.log("ssh tunnel ver 1")
         pipes = self.way.stream()
         uri = f"tcp:{self.way.address}:60000" if not self.way.secure else f"unix:/run/qemu-server/{self.vmid}.migrate"

@@ -53,6 +53,9 @@ class Target:
             m.log(f"[{m.target.name}] Unknown option: nets-host-mtu",
                   f"[{m.target.name}] 400 unable to parse option")  # fmt: skip
             raise Die(f"target node {m.target.name} is too old for preserving VirtIO-net MTU, please upgrade")
+        if not m.cluster.quorate(m.target):
+            m.log(f"[{m.target.name}] cluster not ready - no quorum?")
+            raise Die("remote command failed with exit code 255")
 
         def worker(task: Task) -> Sim:
             yield from locked(
