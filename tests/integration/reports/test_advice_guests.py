@@ -261,10 +261,8 @@ def test_a_lock_that_proxmox_ve_itself_reports():
     lab.put("/nodes/pve1/qemu/100/config", {"onboot": 1})
 
 
-def test_an_option_that_ha_would_drop():
-    lab = start(ha=True)
-    paste(lab, "pve1", printed(fails(lab, "migrate", bwlimit="10M", **MOVE), "ha-manager set"))
-    assert succeeds(lab, "migrate", bwlimit="10M", **MOVE)["moved"]
+def test_no_advice_takes_a_guest_from_ha_for_an_option_that_ha_would_drop():
+    assert "ha-manager" not in fails(start(ha=True), "migrate", bwlimit="10M", **MOVE)
 
 
 def test_a_running_guest_that_ha_would_stop():

@@ -150,8 +150,8 @@ class MoveRequest:
         if ignored:
             them = "it" if len(ignored) == 1 else "them"
             raise Unsupported(
-                f"{guest.label} is HA-managed, and the HA manager ignores {', '.join(ignored)}: omit {them}, or let HA"
-                f" ignore the guest during the migration (ha-manager set {guest.sid} --state ignored).",
+                f"{guest.label} is HA-managed, and the HA manager ignores {', '.join(ignored)}: omit {them}. HA uses"
+                " the migration settings and bandwidth limits of the datacenter options.",
                 options=ignored,
             )
 
