@@ -21,6 +21,7 @@ from ..placement.placed import PlacedGuest
 from ..placement.plan import How
 from ..placement.policy import Pinned, Policy
 from ..placement.projection import after_moves
+from ..placement.targets import SPARE
 
 Group = tuple[Guest, ...]
 """Guests that go to one node together, or not at all."""
@@ -49,7 +50,7 @@ class ReturnOrder:
 
     def __post_init__(self) -> None:
         options = self.policy.judge
-        self.ledger = Ledger.of(self.state, options.thresholds, options.accept)
+        self.ledger = Ledger.of(self.state, options.thresholds, options.accept, SPARE)
         self._movers = MoveBuilder(self.state, options)
 
     def place_all(self, wanted: Mapping[int, str]) -> None:
@@ -134,6 +135,8 @@ class ReturnOrder:
         while waiting:
             is_last_resort = not freed
             self.ledger.relaxed = is_last_resort
+            if is_last_resort:
+                self._waive_spare_memory(wanted)
             for group in waiting:
                 target = wanted[group[0].vmid]
                 if is_last_resort or (target in freed and not self._had_better_wait(group, target, wanted)):
@@ -143,6 +146,14 @@ class ReturnOrder:
             if is_last_resort and not freed:
                 break
         return waiting
+
+    def _waive_spare_memory(self, wanted: Mapping[int, str]) -> None:
+        """Let a node that only gets and has its own guests become as full as it was before the work."""
+        homes = self.policy.judge.homes
+        with_visitors = {guest.node for guest in self.state.guests if guest.running and self.policy.is_visitor(guest)}
+        with_visitors |= {target for vmid, target in wanted.items() if homes.get(vmid, target) != target}
+        whole = Ledger.of(self.state, self.policy.judge.thresholds).sizes
+        self.ledger.sizes = self.ledger.sizes | {node: whole[node] for node in whole.keys() - with_visitors}
 
     def _had_better_wait(self, group: Group, target: str, wanted: Mapping[int, str]) -> bool:
         """Return whether a placement rule keeps the group apart from a guest that has yet to leave the target."""
