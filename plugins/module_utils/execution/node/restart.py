@@ -5,11 +5,14 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Container
+from functools import partial
 
+from ...api import read
 from ...api.errors import Blocked, MaybeSent, PermissionDenied
 from ...api.session import Session
 from ...api.task_list import TaskList
 from ...common.ignoring import ignoring
+from ...model.cluster.resources import Guest
 from ...work.engine import wait
 from ..locate import read_resources
 from ..rights import hidden_guests_path, read_rights, recent_rights, require_privileges
@@ -48,8 +51,11 @@ def require_no_guest_processes(session: Session, node: str, host: Host, but: Col
     :param but: guests that the node shuts down as part of its reboot.
     :raises Blocked: a guest is running there, whoever may see it.
     """
-    if running := sorted(running_guests(node, host.run_on(session, node, LIST_GUESTS)[0]).difference(but)):
-        raise _still_running_error(node, running)
+    running = running_guests(node, host.run_on(session, node, LIST_GUESTS)[0])
+    if running:
+        _require_no_second_copy(session, node, host, running, read_resources(session).guests)
+    if unexpected := sorted(running.difference(but)):
+        raise _still_running_error(node, unexpected)
 
 
 def require_no_unlisted_guests(session: Session, node: str, host: Host) -> None:
@@ -64,9 +70,35 @@ def require_no_unlisted_guests(session: Session, node: str, host: Host) -> None:
     if output.rc:
         # No guest runs there, or the node has to be asked itself before its restart.
         return
-    listed = {guest.vmid for guest in read_resources(session).guests}
-    if unlisted := sorted(running_guests(node, output) - listed):
+    running, guests = running_guests(node, output), read_resources(session).guests
+    _require_no_second_copy(session, node, host, running, guests)
+    if unlisted := sorted(running - {guest.vmid for guest in guests}):
         raise _still_running_error(node, unlisted)
+
+
+def _require_no_second_copy(
+    session: Session, node: str, host: Host, running: Collection[int], guests: Collection[Guest]
+) -> None:
+    """Refuse a node with a process of a guest that runs elsewhere. Only a person can say which has the right data.
+
+    :param running: the guests that have a process on the node.
+    :raises Blocked: there is such a process.
+    """
+    for listed in guests:
+        if listed.vmid not in running or listed.node == node:
+            continue
+        guest = session.retry(partial(read.refreshed_guest, session, listed))
+        if not guest.running or guest.lock == "migrate":
+            continue
+        # Its migration may have ended just now.
+        if guest.vmid in running_guests(node, host.run_on(session, node, LIST_GUESTS)[0]):
+            raise Blocked(
+                f"{guest.label} runs twice: the cluster has it on {guest.node}, and a second copy runs on {node}. Both"
+                f" may write to its disks. Save what you need from the copy on {node}, end its process there, and check"
+                " the guest's data.",
+                guest=guest.vmid,
+                nodes=[guest.node, node],
+            )
 
 
 def _still_running_error(node: str, vmids: list[int]) -> Blocked:
