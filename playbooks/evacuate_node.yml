@@ -56,10 +56,9 @@
         notify_failed: "{{ not notify_finished }}"
         notify_text: >-
           {{ drain_node_result.msg if drain_node_result.msg is defined
-             else '{0} of {0} guests migrated'.format(drain_node_total.migrated)
-             if drain_node_total.migrated | default(0) and drain_node_switched is not failed else 'no guest was migrated'
+             else '{0} of {0} guests migrated'.format(drain_node_result.switch.migrated)
+             if drain_node_result.switch.migrated | default(0) else 'no guest was migrated'
              if drain_node_result.summary is not defined else '%(moved)s of %(guests)s guests migrated' % drain_node_result.summary }}
-          {{ drain_node_switched.msg | default('') }}
           {{ drain_node_hook_failure.msg | default('') }} {{ drain_node_settled.owed | default('') }}
   tasks:
     - name: Read the variables

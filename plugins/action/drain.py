@@ -5,8 +5,50 @@
 
 from __future__ import annotations
 
+from functools import cached_property, partial
+from importlib import import_module
+from types import ModuleType
+from typing import Any
+
+from ansible.module_utils.parsing.convert_bool import boolean
+
+from ..module_utils.api.session import Session
+from ..module_utils.argument_spec import normalize_options
+from ..module_utils.execution.drain.request import ModeOptions
+from ..module_utils.execution.node.host import Host
+from ..module_utils.surface import Work
+from ..plugin_utils.action import MODULES
 from ..plugin_utils.actions import ApiAction
+
+_ROLE_VARIABLE = "drain_node_switch"
+"""Only the role's own tasks have this variable. With it, the module also switches HA maintenance mode."""
 
 
 class ActionModule(ApiAction):
-    """It only connects to nodes to see whether a disk on ZFS would lose its encryption."""
+    """It only connects to nodes for checks that need a shell, and to switch maintenance mode where the API cannot."""
+
+    @cached_property
+    def _mode(self) -> ModeOptions | None:
+        if _ROLE_VARIABLE not in self._task.vars:
+            return None
+        given = self._templar.template(self._task.vars[_ROLE_VARIABLE])
+        spec = {"timeout": import_module(f"{MODULES}.node_maintenance").SPEC["timeout"]}
+        return ModeOptions(
+            wanted=None if given["maintenance"] is None else boolean(given["maintenance"], strict=False),
+            timeout=normalize_options({"timeout": str(given["timeout"])}, spec)["timeout"],
+            log_in=partial(self._log_in, str(given["host"] or "")),
+        )
+
+    def _log_in(self, host: str, session: Session, node: str) -> Host:
+        if host.lower() in ("", node.lower()):
+            host = self._shell.name(session, node)
+        return self._shell.log_in(session, host)
+
+    def work_of(self, module: ModuleType) -> Work:
+        """Give the module the role's wishes. Reports also need ``cluster_info``, which has no use for them."""
+        return partial(module.work, mode=self._mode) if module.__name__.endswith(self.name) else module.work
+
+    def ordinary(self, name: str, arguments: dict[str, Any]) -> dict[str, Any]:
+        if self._mode is not None:
+            self._task.environment = [*(self._task.environment or ()), self._mode.as_environment()]
+        return super().ordinary(name, arguments)

@@ -50,7 +50,7 @@ options:
     description:
       - V(drained) migrates all guests off the node.
       - V(restored) starts the guests that were shut down because of O(pinned). It only migrates back the guests
-        that O(placement) keeps at home.
+        that O(placement) keeps at home, and those whose failback the drain has turned off.
       - V(returned) also migrates back the guests that the last drain of the node has migrated. Guests that cannot
         return are listed in RV(left). Without a recorded drain, it fails if the node looks drained, and otherwise
         warns.
@@ -66,6 +66,8 @@ options:
       - V(auto), since 1.4.0, uses the first method that works. It ejects an ISO that the target lacks, and uses the
         target's ID of the same pool. Otherwise it uses a restart migration for a VM. Only the rest is shut down. A
         return undoes these steps. See R(Make your guests movable,ansible_collections.pve.mobility.docsite.movable).
+      - If an HA rule prefers the node and HA might choose an unfit target, V(auto) turns the guest's failback off until
+        its return, instead of shutting it down. That needs C(Sys.Console) on C(/).
       - A guest that is locked or paused cannot be shut down, so V(stop) and V(auto) fail for it as V(fail) does.
       - V(auto) also fails if only a fault of the cluster holds a guest, such as an inactive storage on the target.
     type: str
@@ -108,7 +110,7 @@ options:
   maintenance:
     description:
       - Record that M(pve.mobility.node_maintenance) turns on HA maintenance mode next, so that the role C(drain_node)
-        ends it when the node is restored. This module does not change the mode.
+        ends it when the node is restored. A task of your own does not change the mode.
       - The task then ends when the last VM runs on its target, without waiting for the HA manager to notice that.
       - If an HA rule prefers the node for some guests, the task may end once the other HA migrations are requested.
         Those guests are then listed in RV(maintenance), and M(pve.mobility.node_maintenance) follows their migrations.
@@ -326,6 +328,14 @@ maintenance:
   type: list
   elements: int
   sample: []
+switch:
+  description:
+    - The result of the switch of maintenance mode, as in M(pve.mobility.node_maintenance). C(migrated) is the number of
+      guests that the task and HA have migrated together.
+  returned: in the role C(drain_node), if that has switched the mode
+  type: dict
+  version_added: 1.8.0
+  sample: {state: active, migrated: 3}
 summary:
   description: Total number of guests, migrated and failed guests, bytes sent, and seconds.
   returned: success
@@ -381,13 +391,14 @@ failure:
   sample: {kind: task_failed}
 """
 
+from dataclasses import replace
 from typing import Any
 
 from ..module_utils.argument_spec import THRESHOLDS, spec
-from ..module_utils.execution.drain.drain import run as drain
-from ..module_utils.execution.drain.request import from_options
+from ..module_utils.execution.drain.request import ModeOptions, from_options
 from ..module_utils.execution.drain.restore import abandon, bring_back, restore
 from ..module_utils.execution.drain.result import planned_guest_rows
+from ..module_utils.execution.drain.way_out import leave_service
 from ..module_utils.execution.move.policy import WHOLE
 from ..module_utils.old_calls.short_calls import FOLLOW, FOR_SECONDS, WAIT, short_calls
 from ..module_utils.surface import Call, main
@@ -425,10 +436,11 @@ SPEC = spec(
 
 
 @short_calls("node")
-def work(call: Call) -> dict[str, Any]:
-    by_state = {"drained": drain, "restored": restore, "returned": bring_back, "abandoned": abandon}
+def work(call: Call, mode: ModeOptions | None = None) -> dict[str, Any]:
+    request = replace(from_options(call.params), mode=mode or ModeOptions.from_environment())
+    by_state = {"drained": leave_service, "restored": restore, "returned": bring_back, "abandoned": abandon}
     reach_state = by_state[call.params["state"]]
-    result = reach_state(call.session, from_options(call.params), call.report, check=call.check)
+    result = reach_state(call.session, request, call.report, check=call.check)
     return result | {"guests": planned_guest_rows(call.session, result)}
 
 

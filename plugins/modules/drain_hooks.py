@@ -36,6 +36,7 @@ options:
       - V(settle) removes O(guests) from the record, and warns of the others. V(abandon) then removes those too.
       - V(decide) returns whether undoing the drain ends maintenance mode.
       - V(total) adds the migrations of maintenance mode to the count and the report of a drain.
+      - V(start), V(decide) and V(total) are deprecated. The role's task with M(pve.mobility.drain) does their work.
     type: str
     required: true
     choices: [load, wait, wait_back, start, add, due, settle, abandon, decide, total]

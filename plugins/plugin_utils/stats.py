@@ -28,12 +28,7 @@ def published(host: str, module: str, result: Mapping[str, Any], *, check: bool)
     """Return what ``ansible.builtin.set_stats`` would return for a short form of the result."""
     if module in _HELPERS or result.get("failed"):
         return {}
-    short: dict[str, Any] = {"changed": False, "check_mode": check}
-    for name, value in result.items():
-        if isinstance(value, list):
-            short[f"{name}_count"] = len(value)
-        elif name in _TEXTS or (isinstance(value, int | float) and not name.startswith("_")):
-            short[name] = value
+    short = _short_form(result, check)
     if module == "status_info":
         # Workflows know it by the name of the playbook.
         module = "status"
@@ -43,4 +38,18 @@ def published(host: str, module: str, result: Mapping[str, Any], *, check: bool)
     if module == "upgrade_step":
         # It would tell only of the last step.
         del short["changed"]
-    return {"ansible_stats": {"data": {STATS: {host: {module: short}}}, "per_host": False, "aggregate": True}}
+    found = {module: short}
+    if module == "drain" and "switch" in result:
+        # Workflows know the switch by the name of its module.
+        found["node_maintenance"] = _short_form(result["switch"], check)
+    return {"ansible_stats": {"data": {STATS: {host: found}}, "per_host": False, "aggregate": True}}
+
+
+def _short_form(result: Mapping[str, Any], check: bool) -> dict[str, Any]:
+    short: dict[str, Any] = {"changed": False, "check_mode": check}
+    for name, value in result.items():
+        if isinstance(value, list):
+            short[f"{name}_count"] = len(value)
+        elif name in _TEXTS or (isinstance(value, int | float) and not name.startswith("_")):
+            short[name] = value
+    return short

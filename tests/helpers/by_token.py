@@ -5,6 +5,7 @@
 import importlib
 import re
 import shlex
+from functools import partial
 from unittest import mock
 
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
@@ -44,8 +45,8 @@ def session_of(lab, features=(), shells=True):
     return session
 
 
-def task(lab, name, *, features=(), shells=True, check=False, **options):
-    """Return the result of a module, also that of a failure."""
+def task(lab, name, *, features=(), shells=True, check=False, of_action=None, **options):
+    """Return the result of a module, also that of a failure. :param of_action: what its action plugin adds."""
     module = importlib.import_module(f"{MODULES}.{name}")
     checked = ArgumentSpecValidator(module.SPEC).validate({**ACCESS, "api_host": ["lab"], **options})
     assert not checked.error_messages
@@ -56,7 +57,11 @@ def task(lab, name, *, features=(), shells=True, check=False, **options):
         reading(session),
     ):
         result = surface.run_module_work(
-            module.SPEC, module.work, checked.validated_parameters, check=check, report=SILENT
+            module.SPEC,
+            partial(module.work, **of_action or {}),
+            checked.validated_parameters,
+            check=check,
+            report=SILENT,
         )
     assert result.get("failure", {}).get("kind") != Bug.kind, result["exception"]
     return result | {"sent": session.sent}

@@ -107,8 +107,6 @@ execution/imports/importing.py:
   qm unlock: imports/test_import_vm::test_a_failed_live_import_is_unlocked_by_hand_and_then_starts_again
 execution/move/observe.py:
   qm resume: reports/test_advice_guests::test_a_vm_that_stayed_paused
-execution/move/request.py:
-  ha-manager set --state ignored: reports/test_advice_guests::test_an_option_that_ha_would_drop
 execution/move/verdict.py:
   qm|pct …: reports/test_advice_guests::test_a_move_whose_source_died_after_the_handover
 execution/executor/maintenance.py:
@@ -266,8 +264,8 @@ execution/upgrade/node_health.py:
 model/zfs/datasets.py:
   zfs release: recovery/test_datasets::test_the_plan_knows_what_would_fail_the_rollback
 model/records/left_behind.py:
-  ha-manager groupset --nofailback: reports/test_advice_nodes::test_a_group_whose_failback_would_overwrite_old_disks
-  ha-manager set --failback: recovery/test_recover_node::test_failback_is_announced_with_the_command_that_keeps_the_old_disks
+  ha-manager groupset --nofailback: recovery/test_ha_held_still::test_status_has_the_command_for_a_failback_that_stays_off
+  ha-manager set --failback: recovery/test_ha_held_still::test_status_has_the_command_for_a_failback_that_stays_off
 model/cluster/ceph.py:
   ceph -s: looks
   ceph health: looks

@@ -19,7 +19,7 @@ from .scope import Scope
 DISARMED = Kind(
     "ha-disarmed",
     Severity.BLOCK,
-    "arm it again (POST /cluster/ha/status/arm-ha), or set the resource to ignored during the maintenance",
+    "arm it again (POST /cluster/ha/status/arm-ha)",
 )
 ERROR = Kind(
     "ha-error",
@@ -210,7 +210,7 @@ def _check_would_stop(move: MoveFacts) -> Iterator[Finding]:
         yield STOPS.found(
             f"{move.guest.label} is running, but {move.guest.sid} is set to {resource.state}, so the HA manager would"
             f" stop it on {move.target.name}",
-            f"ha-manager set {move.guest.sid} --state started, or ignored during the maintenance",
+            f"ha-manager set {move.guest.sid} --state started",
             node=move.target.name,
             state=resource.state,
         )
@@ -236,7 +236,7 @@ def check_ha_rules(move: MoveFacts) -> Iterator[Finding]:
             cause=cause,
         )
     for rule in move.rules:
-        if rule.type == "node-affinity" and rule.active and move.guest.sid in rule.sids:
+        if rule.type == "node-affinity" and rule.active:
             yield from _check_node_affinity(move, rule)
     if move.precondition.dependents:
         partners = ", ".join(move.precondition.dependents)

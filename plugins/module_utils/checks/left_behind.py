@@ -50,7 +50,7 @@ def enable_failback_command(state: ClusterState, guest: Guest) -> str:
     resource = state.ha_resource(guest.sid)
     if group is None and (resource is None or resource.failback):
         return ""
-    return failback_command(guest, group, on=True)
+    return failback_command(guest, group)
 
 
 def _left_behind_finding(item: LeftBehind, message: str, remedy: str) -> Finding:

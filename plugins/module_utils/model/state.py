@@ -26,7 +26,7 @@ from .cluster.unknown import Unknown
 from .cluster.votes import Votes
 from .guests.backup import BackupJob
 from .guests.guest_config import GuestConfig
-from .ha.ha_config import HaResource, HaRule, fails_back
+from .ha.ha_config import HaResource, HaRule, applied_rules, fails_back
 from .ha.manager import HaStatus
 from .network.interfaces import VNet, Zone
 from .records.left_behind import LeftBehind
@@ -229,8 +229,8 @@ class ClusterState:
     jobs_of = _lookup_all_by_key(lambda state: ((item.guest, item) for item in state.replication_jobs))
     offsite_of = _lookup_all_by_key(lambda state: ((item.vmid, item) for item in state.offsite))
     tasks_of = _lookup_all_by_key(lambda state: ((item.vmid, item) for item in state.tasks))
-    rules_of = _lookup_all_by_key(lambda state: ((sid, item) for item in state.ha_rules for sid in item.sids))
-    """Returns the HA rules of a resource, including those that are disabled or ignored."""
+    rules_of = _lookup_all_by_key(lambda state: applied_rules(state.ha_rules))
+    """Returns the HA rules of a resource, including those that are inherited, disabled or ignored."""
     user_of = _lookup_by_two_keys(
         lambda state: (
             ((config.node, disk.volid), config.vmid)

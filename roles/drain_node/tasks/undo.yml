@@ -6,62 +6,7 @@
     step: load
     node: "{{ drain_node_name }}"
     files: ["{{ drain_node_before_drain }}", "{{ drain_node_after_drain }}"]
-  # Before maintenance mode ends.
-  when: drain_node_hook_names != [] or drain_node_report is truthy
-
-- name: Find out whether maintenance mode ends
-  pve.mobility.drain_hooks:
-    step: decide
-    node: "{{ drain_node_name }}"
-    maintenance: "{{ drain_node_wants_maintenance }}"
-    gives_up: "{{ drain_node_state == 'abandoned' }}"
-    take_over: "{{ drain_node_take_over }}"
-  register: drain_node_mode
-
-- name: Take the node out of maintenance mode
-  when: drain_node_mode.ends
-  block:
-    - name: Find the host of the node
-      pve.mobility.node_hosts_info:
-        nodes: ["{{ drain_node_name }}"]
-      register: drain_node_found
-      when: drain_node_host | lower in ['', drain_node_name | lower]
-
-    - name: Ask for the end of maintenance mode, because guests are off
-      pve.mobility.node_maintenance: {node: "{{ drain_node_name }}", state: inactive, wait: false}
-      delegate_to: "{{ drain_node_delegate }}"
-      register: drain_node_leaving
-      when: drain_node_mode.guests_are_off
-
-    - name: Start the guests that stayed, while HA brings others back
-      pve.mobility.drain_hooks:
-        step: start
-        node: "{{ drain_node_name }}"
-        take_over: "{{ drain_node_take_over }}"
-        record: "{{ drain_node_record or omit }}"
-        journal: "{{ drain_node_journal or omit }}"
-      register: drain_node_followed
-      when: drain_node_leaving.to_return | default([]) != []
-
-    - name: End maintenance mode
-      block:
-        - name: End maintenance mode, and wait for those guests
-          pve.mobility.node_maintenance:
-            node: "{{ drain_node_name }}"
-            state: inactive
-            timeout: "{{ drain_node_maintenance_timeout }}"
-          delegate_to: "{{ drain_node_delegate }}"
-          register: drain_node_switched
-      always:
-        - name: Report what maintenance mode has migrated before it failed
-          pve.mobility.drain_hooks:
-            step: total
-            node: "{{ drain_node_name }}"
-            results:
-              - {state: "{{ drain_node_state }}", report: "{{ drain_node_report }}"}
-              - "{{ drain_node_followed }}"
-              - "{{ drain_node_switched }}"
-          when: drain_node_switched is failed and not ansible_check_mode
+  when: drain_node_hook_names != []
 
 - name: Start or migrate the guests between the hooks
   block:
@@ -75,15 +20,14 @@
       when: drain_node_has_hooks and drain_node_state == 'returned'
 
     - name: Find out which guests will migrate back
-      when: drain_node_has_hooks and drain_node_state == 'returned'
+      when: drain_node_has_hooks and drain_node_state != 'abandoned'
       check_mode: true
       changed_when: false
       pve.mobility.drain: &drain
         node: "{{ drain_node_name }}"
         state: "{{ drain_node_state }}"
         policy: "{{ drain_node_whole }}"
-        # In check mode, the node is still in maintenance mode.
-        accept: "{{ drain_node_accept + (['node-maintenance'] if ansible_check_mode and drain_node_mode.ends else []) }}"
+        accept: "{{ drain_node_accept }}"
         stop_timeout: "{{ drain_node_stop_timeout }}"
         exclude: "{{ drain_node_exclude }}"
         hooks: "{{ drain_node_hook_names }}"
@@ -92,6 +36,7 @@
         record: "{{ drain_node_record or omit }}"
         journal: "{{ drain_node_journal or omit }}"
         report: "{{ drain_node_report or omit }}"
+      vars: {drain_node_switch: "{{ drain_node_mode }}"}
       register: drain_node_foreseen
 
     - name: Remember the guests that will be affected
@@ -106,22 +51,10 @@
         pve_guests: "{{ drain_node_foreseen.guests | default([]) | rejectattr('action', 'eq', 'shutdown') }}"
       when: drain_node_before_drain != '' and pve_guests != []
 
-    - name: Undo the drain
-      block:
-        - name: Start the guests that were shut down, or bring all back
-          pve.mobility.drain: *drain
-          register: drain_node_result
-      always:
-        - name: Add what maintenance mode has migrated
-          pve.mobility.drain_hooks:
-            step: total
-            node: "{{ drain_node_name }}"
-            results:
-              - "{{ drain_node_result | combine({'state': drain_node_state}) }}"
-              - "{{ drain_node_followed }}"
-              - "{{ drain_node_switched }}"
-          register: drain_node_total
-          when: drain_node_mode.ends and not ansible_check_mode
+    - name: Start the guests that were shut down, or bring all back
+      pve.mobility.drain: *drain
+      vars: {drain_node_switch: "{{ drain_node_mode }}"}
+      register: drain_node_result
 
     - name: Remember the guests that were not foreseen
       ansible.builtin.include_tasks: owe.yml

@@ -1,10 +1,10 @@
 ---
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-drain_node_delegate: "{{ drain_node_found.hosts[drain_node_name] | default(drain_node_host or drain_node_name) }}"
-drain_node_wants_maintenance: "{{ drain_node_maintenance | default(false, true) | bool }}"
-drain_node_preferring: "{{ (drain_node_trial.failure | default(drain_node_trial)).maintenance | default([]) }}"
-drain_node_uses_maintenance: "{{ drain_node_wants_maintenance or drain_node_preferring != [] }}"
+drain_node_mode:
+  maintenance: "{{ drain_node_maintenance }}"
+  host: "{{ drain_node_host }}"
+  timeout: "{{ drain_node_maintenance_timeout }}"
 # Options of the policy that are also variables of their own.
 drain_node_single:
   parallel: "{{ drain_node_parallel }}"

@@ -413,23 +413,6 @@ def test_no_move_reaches_the_old_disks(module, options):
     assert datasets(lab, "pve1")["vm-100-disk-0"].dirty
 
 
-@pytest.mark.parametrize(("later", "obeyed"), [(0, True), (400, True), (400, False)])
-def test_failback_is_announced_with_the_command_that_keeps_the_old_disks(later, obeyed):
-    lab = alive({100: vm(name="web", ha=True), 101: vm(ha=True)}, ha={"settled": True})
-    for vmid, nodes in ((100, "pve1:2,pve2:1"), (101, "pve1,pve2")):
-        rule = {"rule": f"r{vmid}", "type": "node-affinity", "resources": f"vm:{vmid}", "nodes": nodes}
-        lab.post("/cluster/ha/rules", rule)
-    (line,) = (line for line in recover(kill(lab, seconds=20 + later))["lines"] if "failback" in line)
-    assert line.startswith("HA migrates 100 web back")
-    if obeyed:
-        run_as_printed(lab, line.rpartition(": ")[2])
-        assert "failback" not in str(recover(lab)["lines"])
-    lab.advance(400)
-    bring_back(lab, seconds=400)
-    assert ("100 web is on pve1 already" in str(recover(lab, state="returned")["lines"])) != obeyed
-    assert kept(lab) == ["vm-100-disk-0"] * obeyed + ["vm-101-disk-0"]
-
-
 def test_a_restore_takes_no_backup_of_a_container_and_lets_no_job_turn_round():
     names = {"qemu-100-2026_11_21-01_00_00.vma": "2d", "lxc-100-2026_11_22-01_00_00.tar": "1d"}
     volumes = [{"storage": "nas", "volume": f"backup/vzdump-{n}", "size": "1G", "age": age} for n, age in names.items()]

@@ -137,15 +137,6 @@ def test_a_guest_that_a_disarmed_ha_cannot_recover():
 # ---------------------------------------------------------------- recoveries
 
 
-def test_a_group_whose_failback_would_overwrite_old_disks():
-    groups = {"home": {"nodes": "pve1:2,pve2:1"}}
-    lab = alive({100: vm(ha={"group": "home"})}, ha=SETTLED | {"groups": groups}, node_defaults={"release": "8.4"})
-    paste(lab, "pve2", printed("\n".join(recover(kill(lab))["lines"]), "ha-manager groupset"))
-    lab.advance(400)
-    bring_back(lab, seconds=400)
-    assert running(lab) == [(100, "pve2")]
-
-
 def test_a_guest_without_disks_while_ha_is_disarmed():
     lab = misplaced_guests.misplaced()
     paste(lab, "pve2", "ha-manager crm-command disarm-ha freeze")

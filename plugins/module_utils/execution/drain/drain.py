@@ -34,6 +34,7 @@ from ..guest.changes import read_isos, undo_changes
 from ..guest.closing import take_closing_look
 from ..guest.down_note import note_failed_guests
 from ..guest.paused import Repairs, resume_left_paused
+from ..loans.failback import may_borrow_failback
 from ..move.in_progress import may_be_moving
 from ..move.policy import read_proofs
 from ..move.thin_space import ThinSpace, settle_thin_space
@@ -60,6 +61,8 @@ def run(
         ``task_failed``, with all that was done).
     """
     request = resolve_guests(session, request)
+    if lease is None and request.policy.pinned is Pinned.AUTO:
+        request = replace(request, policy=replace(request.policy, steers=may_borrow_failback(session)))
     with DrainRecord(session, request, lease) as work:
         work.require_node_not_held()
         # After its node was restored, a drain is new work.

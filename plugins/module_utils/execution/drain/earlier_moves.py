@@ -75,8 +75,7 @@ def await_earlier_moves(work: DrainRecord, have_ended: Callable[[], bool], timeo
     """
 
     def look() -> bool:
-        if work.lease is not None:
-            work.lease.keep_alive()
+        work.keep_alive()
         return have_ended()
 
     until = work.session.clock.monotonic() + timeout if timeout else None

@@ -7,6 +7,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from ...common.quantity import format_count
 from ...model.cluster.resources import Node
 from ...model.records.record import MAINTENANCE_MODE
 from ...planning.placement.progress import MAINTENANCE
@@ -61,7 +62,7 @@ def with_moves_of_ha(drain: Result, switches: Sequence[Result], *, returning: bo
         result["duration_s"] = (result.get("duration_s") or 0) + facts.get("duration_s", 0)
         if switch.get("failed"):
             result |= {"failed": True, "msg": switch.get("msg", "")}
-            is_switched = facts.get("switched", False)
+        is_switched &= facts.get("switched", not switch.get("failed"))
     own = []
     for move in result.get("moves", ()):
         if move["state"] != MAINTENANCE or (is_switched and move["vmid"] not in by_ha):
@@ -79,3 +80,15 @@ def with_moves_of_ha(drain: Result, switches: Sequence[Result], *, returning: bo
 def migrated_guests(result: Result) -> list[int]:
     """Return the VMIDs of the guests that have migrated, once the switch of maintenance mode is over."""
     return sorted({move["vmid"] for move in result["moves"] if move["state"] in ("moved", MAINTENANCE)})
+
+
+def with_switch(drain: Result, switch: Result, report: Report, *, returning: bool) -> dict[str, Any]:
+    """Return the result of a drain or return together with that of its switch, and print the total."""
+    result = with_moves_of_ha(drain, [switch], returning=returning)
+    result["changed"] = bool(drain.get("changed") or switch.get("changed"))
+    for key in ("warnings", "casualties"):
+        result[key] = [*drain.get(key, ()), *switch.get(key, ())]
+    result["switch"] = {**switch, "migrated": len(migrated_guests(result))}
+    if migrated := result["switch"]["migrated"]:
+        report.say(f"{result['node']}: {format_count(migrated, 'guest')} migrated in total")
+    return result

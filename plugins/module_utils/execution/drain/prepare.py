@@ -117,6 +117,8 @@ def prepare_drain(work: DrainRecord, request: DrainRequest, report: Report) -> P
     stopping = [stay.guest for stay in plan.stays_of(step.number, Fate.STOP)]
     require_privileges_for(rights, plan.moves_of(step), stopping, state, request.policy)
     require_right_to_relax(session, plan.moves_of(step))
+    if not work.borrowed and any(move.steered for move in plan.moves_of(step)):
+        require_privileges(rights, ["drain.relax"], "to turn failback off (the feature ha of api_access)")
     if plan.problems and plan.kind == "drain":
         if request.node in state.offline:
             why = f"{request.node} is offline, so its guests cannot be migrated: {dead_node_remedy(request.node)}."

@@ -19,6 +19,7 @@ from ...model.cluster.resources import Guest
 from ...model.moves.move import changes_by_move
 from ...model.records.guest_changes import merge_changes
 from ...model.records.record import (
+    FAILBACK_OFF,
     RESTORED,
     RULE_DISABLED,
     RecordedGuest,
@@ -28,7 +29,7 @@ from ...model.records.record import (
     printable_line,
 )
 from ...model.state import ClusterState
-from ...planning.loans.loan import loans_of_kind
+from ...planning.loans.loan import Loan, loans_of_kind
 from ...planning.placement.plan import How, Move, Plan
 from ...work.record import Lease, Records
 from ...work.report import Report
@@ -36,7 +37,7 @@ from ...work.stores import state_folder
 from ..executor.journal import Journal
 from ..executor.state import RunState
 from ..guest.debts import debts_for_departures, review, review_own_record
-from ..loans.give_back import Returns, give_back, still_owed
+from ..loans.give_back import Returns, give_back
 from ..loans.lender import Lender
 from ..locate import validated_name
 from ..plan_origin import is_for_cluster
@@ -77,6 +78,7 @@ class DrainRecord(ExitStack):
     :ivar journal: the state in this controller's journal.
     :ivar found: the record at the start, if there was one.
     :ivar failed_starts: the errors about guests that this run could not start.
+    :ivar leaves_maintenance: whether check mode has to assume that the node has left maintenance mode.
     :raises Conflict: another run is at work.
     """
 
@@ -97,6 +99,7 @@ class DrainRecord(ExitStack):
         self.found: WorkRecord | None = None
         self.others: list[WorkRecord] = []
         self.failed_starts: list[TaskFailed] = []
+        self.leaves_maintenance = False
         self._notes: list[str] = []
         if lease is None:
             records = self.records.all()
@@ -148,19 +151,40 @@ class DrainRecord(ExitStack):
                     self.journal.journal.renew()
         return self.lease
 
-    def give_back(self, report: Report, *, check: bool = False) -> Returns:
-        """Enable the HA rules that the work has disabled, where that is safe now."""
+    def keep_alive(self) -> None:
+        """Renew the lease, if this run has one."""
+        if self.lease is not None:
+            self.lease.keep_alive()
+
+    @property
+    def ha_loans(self) -> list[Loan]:
+        """The HA rules and the failback that the work has turned off. An upgrade gives its failback back itself."""
+        return loans_of_kind(self.record, *([RULE_DISABLED] if self.borrowed else [RULE_DISABLED, FAILBACK_OFF]))
+
+    @property
+    def released(self) -> list[str]:
+        """The node that a return puts back in service, unless other work holds it."""
+        return [] if any(self.subject in other.cordoned for other in self.others) else [self.subject]
+
+    def give_back(self, report: Report, *, check: bool = False, ending: Iterable[Loan] | None = None) -> Returns:
+        """Turn HA rules and failback on again, where that is safe now.
+
+        :param ending: the loans to give back because the drain is given up, even if HA then migrates guests.
+        """
         lender = Lender(self.records, None if check else self.require_lease, report)
-        returns = give_back(lender, loans_of_kind(self.record, RULE_DISABLED))
+        if ending is None:
+            returns = give_back(lender, self.ha_loans)
+        else:
+            returns = give_back(lender, ending, released=self.released, is_ending=True, tolerated=[FAILBACK_OFF])
         lender.forget(returns.settled)
         for loan in returns.given if check else ():
-            report.say(f"  The HA rule {loan.subject} will be enabled again")
+            what = "The HA rule" if loan.kind == RULE_DISABLED else "The failback of"
+            report.say(f"  {what} {loan.subject} will be enabled again")
         return returns
 
-    def describe_disabled_rules(self) -> list[str]:
-        """Return a sentence for each HA rule that has to stay disabled."""
-        owed = (item for item in still_owed(self.records, loans_of_kind(self.record, RULE_DISABLED)) if item.objection)
-        return [text for item in owed for text in item.sentences(with_commands=False)]
+    def describe_loans(self) -> list[str]:
+        """Return a sentence for each HA rule or failback that has to stay off."""
+        return give_back(Lender(self.records, None), self.ha_loans).sentences(with_commands=False)
 
     def resumable(self, path: Path) -> RunState | None:
         """Return the state in a journal if it can be resumed, otherwise None.

@@ -4,12 +4,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import json
+import os
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 from ...api.errors import Invalid
+from ...api.session import Session
 from ...inputs.files import read_document
 from ...planning.placement.plan import Plan, Step, parse_plan
 from ...planning.placement.policy import Pinned, Policy
@@ -18,7 +22,39 @@ from ..executor.trial import TriedQemu
 from ..move.policy import KEPT, move_request_template, parse_move_policy
 from ..move.request import MoveRequest
 from ..move.safeguards import Safeguards
-from ..node.host import Host
+from ..node.host import Host, LateHost
+
+MODE_VARIABLE = "PVE_MOBILITY_DRAIN_MODE"
+"""The environment variable in which the action hands :class:`ModeOptions` to a module that runs on its host."""
+
+
+@dataclass(frozen=True, slots=True)
+class ModeOptions:
+    """How a drain of the role ``drain_node`` switches HA maintenance mode.
+
+    :ivar wanted: whether to turn it on, or to end even a mode that is not the drain's; None to do what is needed.
+    :ivar timeout: the seconds to wait for a switch; 0 for no limit.
+    :ivar log_in: returns a root shell, for an API that is too old. By default it is that of the node.
+    """
+
+    wanted: bool | None = None
+    timeout: float = 1800.0
+    log_in: Callable[[Session, str], Host] | None = None
+
+    @classmethod
+    def from_environment(cls) -> ModeOptions | None:
+        text = os.environ.get(MODE_VARIABLE)
+        return cls(*json.loads(text)) if text else None
+
+    def as_environment(self) -> dict[str, str]:
+        return {MODE_VARIABLE: json.dumps([self.wanted, self.timeout])}
+
+    def shell(self, session: Session, node: str) -> Host | None:
+        """Return a host that only logs in when it gets a command."""
+        log_in = self.log_in or session.host_of
+        if log_in is None:
+            return None
+        return LateHost(node, partial(log_in, session, node))
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,6 +73,7 @@ class DrainRequest:
     :ivar tried_qemu: what earlier drains of the same upgrade have shown about live moves to QEMU versions.
     :ivar is_reported: whether a report is written, for which the drain has to see the end of each of its migrations.
     :ivar shell: the root shell of an upgrade, for the settings that its token may not borrow.
+    :ivar mode: how to switch maintenance mode; None if the caller does that itself.
     """
 
     node: str
@@ -59,6 +96,7 @@ class DrainRequest:
     tried_qemu: TriedQemu = field(default_factory=TriedQemu)
     is_reported: bool = False
     shell: Host | None = None
+    mode: ModeOptions | None = None
 
     def step_of(self, plan: Plan) -> Step:
         """Return the step of a plan that this request selects, by its number or by its node.
@@ -127,6 +165,7 @@ def from_options(options: Mapping[str, Any]) -> DrainRequest:
         safeguards=Safeguards.from_options(options, given.get("hooks", ())),
         journal=Path(given["journal"]) if "journal" in given else None,
         nodes=(),
+        mode=None,
         is_reported=bool(given.get("report")),
         exclude=tuple(map(str, given.get("exclude", ()))),
         order=tuple(given.get("order", ())),

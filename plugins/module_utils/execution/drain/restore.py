@@ -4,34 +4,28 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from dataclasses import replace
-from functools import cache
+from functools import partial
 from typing import Any
 
-from ...api.errors import Blocked, Conflict, MobilityError, NotFound, TaskFailed
+from ...api.errors import Blocked, Conflict, MobilityError, TaskFailed
 from ...api.session import Session
-from ...api.task_list import (
-    MIGRATIONS,
-    newest_tasks,
-)
-from ...common.quantity import format_short_list
 from ...model.cluster.resources import Guest, Resources
 from ...model.guests.placement import HOME
-from ...model.records.record import MAINTENANCE_MODE, RESTORED, RULE_DISABLED, RecordFlag, WorkRecord
-from ...planning.loans.loan import Loan
+from ...model.records.record import FAILBACK_OFF, MAINTENANCE_MODE, RESTORED, RecordFlag, WorkRecord
+from ...planning.ha_returns import as_in_service
+from ...planning.loans.loan import Loan, loans_of_kind
 from ...planning.placement.plan import Plan
 from ...planning.placement.relaxing import members_sharing_a_node
 from ...planning.upgrade.planner import plan_return
 from ...work.report import SILENT, Report, label_of
 from ..executor.arrivals import Arrivals
 from ..executor.journal import Journal
-from ..executor.maintenance import follow_end
 from ..executor.view import ClusterView
 from ..guest.changes import describe_changes, read_isos, undo_changes
-from ..guest.closing import take_closing_look
 from ..guest.paused import resume_left_paused
+from ..loans.give_back import still_owed
 from ..loans.ha_rules import rules_to_reenable
 from ..loans.note import hand_over
 from ..locate import find_node, read_resources
@@ -50,11 +44,10 @@ from .drain import DrainRun
 from .earlier_moves import await_earlier_moves
 from .prepare import planning_snapshots, resolve_guests
 from .record import DrainRecord
-from .request import DrainRequest
+from .request import DrainRequest, ModeOptions
 from .result import explain_refusal
-
-RECENT_S = 7 * 86400
-"""Seconds within which guests that have left a node may point to a drain without a record in the cluster."""
+from .unrecorded import no_record_message, nothing_recorded_warning, unreadable_message, would_see_earlier_drain
+from .way_back import WayBack
 
 
 def restore(session: Session, request: DrainRequest, report: Report = SILENT, *, check: bool = False) -> dict[str, Any]:
@@ -63,30 +56,60 @@ def restore(session: Session, request: DrainRequest, report: Report = SILENT, *,
     The others stay in the record, and can still be brought back.
     """
     with DrainRecord(session, request) as work:
-        result = _return_to_service(work, request, report, check, RESTORED)
-        if homeward := _request_for_required_returns(work, request):
-            result = _move_back(work, homeward, report, check, result)
-        if not check:
-            result["warnings"] += work.describe_disabled_rules()
-            result["warnings"] += describe_changes(session, work.record).values()
-        if work.record.settled and work.lease is None and not _would_see_earlier_drain(work):
-            result["warnings"].append(_no_record_message(work, "were shut down"))
-        return _require_all_started(work, result)
+        work.require_node_not_held()
+        return _after_maintenance(WayBack(work, request, report, check=check), _restore)
+
+
+def _restore(way: WayBack) -> dict[str, Any]:
+    work, report, check = way.work, way.report, way.check
+    result = _return_to_service(work, way.request, report, check, RESTORED)
+    if homeward := _request_for_required_returns(work, way.request):
+        result = _move_back(work, homeward, report, check, result)
+    if not check:
+        result["warnings"] += work.describe_loans()
+        result["warnings"] += describe_changes(work.session, work.record).values()
+    if work.record.settled and work.lease is None and not would_see_earlier_drain(work):
+        result["warnings"].append(no_record_message(work, "were shut down"))
+    return _require_all_started(work, result)
+
+
+def _after_maintenance(
+    way: WayBack, undo: Callable[[WayBack], dict[str, Any]], *, gives_up: bool = False
+) -> dict[str, Any]:
+    """End maintenance mode where the role wants that, undo the rest, and return the result of both."""
+    work, warnings = way.work, []
+    try:
+        try:
+            way.end_maintenance(partial(_start_early, work), gives_up=gives_up)
+        except Blocked as refusal:
+            if not gives_up:
+                # HA would migrate its own guests off the node as soon as they run.
+                seen = read_resources(work.session)
+                managed = [guest.vmid for guest in seen.guests if guest.managed]
+                started = [] if way.check else _start_stopped_guests(work, seen, way.report, False, but=managed)
+                refusal.details |= {"changed": bool(started), "started": started}
+                raise
+            warnings.append(refusal.message)
+        result = undo(way)
+    except MobilityError as error:
+        error.details = way.added_to(error.details)
+        raise
+    return way.added_to(result | {"warnings": [*warnings, *result["warnings"]]})
+
+
+def _start_early(work: DrainRecord) -> None:
+    """Start the guests that stayed on the node. They stay in the record, so the return checks and reports them."""
+    owed = _owed_starts(work, read_resources(work.session)) if work.record.stopped else []
+    if guests := [guest for guest in owed if guest.node == work.subject]:
+        start_in_order(work.session, guests, work.require_lease(), work.proofs)
 
 
 def start_before_failback(session: Session, request: DrainRequest, report: Report) -> dict[str, Any]:
-    """Start the guests that stayed on a node while HA brings others back, and return what HA has migrated.
-
-    They stay in the record, so the return that follows checks and reports them.
-    """
-
-    def start() -> None:
-        with DrainRecord(session, request) as work:
-            owed = _owed_starts(work, read_resources(session))
-            if guests := [guest for guest in owed if guest.node == work.subject]:
-                start_in_order(session, guests, work.require_lease(), work.proofs)
-
-    return follow_end(session, request.node, report, start)
+    """Take the deprecated step ``start`` of ``drain_hooks``, and return the result of the switch."""
+    with DrainRecord(session, request) as work:
+        way = WayBack(work, replace(request, mode=ModeOptions(wanted=True)), report, check=False)
+        way.end_maintenance(partial(_start_early, work))
+        return {"changed": False} | way.switch
 
 
 def _require_all_started(work: DrainRecord, result: dict[str, Any]) -> dict[str, Any]:
@@ -100,7 +123,8 @@ def _require_all_started(work: DrainRecord, result: dict[str, Any]) -> dict[str,
 def _request_for_required_returns(work: DrainRecord, request: DrainRequest) -> DrainRequest | None:
     """Return a request that brings back only the guests that rules want at home; None if none is away."""
     relaxed = rules_to_reenable(work.session, work.record)
-    if work.record.cordoned or not (relaxed or any(rule.keep == HOME for rule in request.policy.rules)):
+    steered = {loan.subject for loan in loans_of_kind(work.record, FAILBACK_OFF)}
+    if work.record.cordoned or not (relaxed or steered or any(rule.keep == HOME for rule in request.policy.rules)):
         return None
     request = resolve_guests(work.session, request)
     seen = read_resources(work.session)
@@ -108,6 +132,7 @@ def _request_for_required_returns(work: DrainRecord, request: DrainRequest) -> D
     home = request.policy.judge.placement.home | {
         guest.vmid for rule in relaxed for guest in members_sharing_a_node(rule, seen.guests)
     }
+    home |= {guest.vmid for guest in seen.guests if guest.sid in steered}
     if away.isdisjoint(home):
         return None
     request.safeguards.require(work.record.safeguards, work.record.title)
@@ -130,89 +155,108 @@ def bring_back(
                 " it up with state=abandoned."
             )
         request.safeguards.require(work.record.safeguards, work.record.title)
-        recorded = bool(work.warnings) or not work.record.settled
-        changes = work.record.changes
-        result = _return_to_service(work, request, report, check, "partly returned") | {"moves": [], "left": []}
-        if not recorded:
-            if result["started"] or work.failed_starts:
-                return _require_all_started(work, result)
-            return result | {"warnings": [_nothing_recorded_warning(work)]}
-        try:
-            result = _move_back(work, request, report, check, result)
-        except MobilityError as error:
-            changed = result["changed"] or bool(error.details.get("changed"))
-            error.details |= {"changed": changed, "started": result["started"]}
-            error.message = " ".join([error.message, *(failure.message for failure in work.failed_starts)])
-            raise
-        if not check:
-            result["warnings"] += work.describe_disabled_rules()
-            result["warnings"] += describe_changes(session, work.record).values()
-            result["isos"] = read_isos(session, changes)
-        return _require_all_started(work, result)
+        work.require_node_not_held()
+        return _after_maintenance(WayBack(work, request, report, check=check), _bring_back)
+
+
+def _bring_back(way: WayBack) -> dict[str, Any]:
+    work, request, report, check = way.work, way.request, way.report, way.check
+    session = work.session
+    recorded = bool(work.warnings) or not work.record.settled
+    changes = work.record.changes
+    result = _return_to_service(work, request, report, check, "partly returned") | {"moves": [], "left": []}
+    if not recorded:
+        if result["started"] or work.failed_starts:
+            return _require_all_started(work, result)
+        return result | {"warnings": [nothing_recorded_warning(work)]}
+    try:
+        result = _move_back(work, request, report, check, result)
+    except MobilityError as error:
+        changed = result["changed"] or bool(error.details.get("changed"))
+        error.details |= {"changed": changed, "started": result["started"]}
+        error.message = " ".join([error.message, *(failure.message for failure in work.failed_starts)])
+        raise
+    if not check:
+        result["warnings"] += work.describe_loans()
+        result["warnings"] += describe_changes(session, work.record).values()
+        result["isos"] = read_isos(session, changes)
+    return _require_all_started(work, result)
 
 
 def abandon(session: Session, request: DrainRequest, report: Report = SILENT, *, check: bool = False) -> dict[str, Any]:
     """Start the guests that a drain has shut down, list its other debts, and forget it. Moves nothing."""
     with DrainRecord(session, request, discard=True) as work:
-        result: dict[str, Any] = {
-            "node": request.node,
-            "journal": str(work.path),
-            "moves": [],
-            "left": [],
-            "started": [],
-        }
-        record, seen = work.record, read_resources(session)
-        if work.found is None and record.settled:
-            find_node(seen, work.subject)
-            damaged = work.path.is_file() and not work.journal.journal.events
-            if damaged and not check:
-                Journal(work.path, []).renew()
-            report.say(f"No drain of {work.subject} is recorded")
-            if damaged:
-                return result | {"changed": True, "warnings": [_unreadable_message(work, seen, "journal")]}
-            if work.records.were_overwritten():
-                return result | {"changed": False, "warnings": [_unreadable_message(work, seen, "record")]}
-            return result | {"changed": False, "warnings": []}
-        warnings = work.warnings
-        try:
-            result["started"] = _start_stopped_guests(work, seen, report, check)
-            warnings += [error.message for error in work.failed_starts]
-            if check:
-                for guest in left_off_by_migrations(work.records, record, work.found):
-                    report.say(f"  {guest.label}  will be started")
-            else:
-                start_left_off(session, work.require_lease(), report)
-                warnings += undo_changes(work.require_lease(), report).warnings
-        except TaskFailed as error:
-            warnings.append(error.message)
-        returns = work.give_back(report, check=check)
-        warnings += returns.sentences()
-        seen = read_resources(session)
-        if record.problem:
-            warnings.append(_unreadable_message(work, seen, "record", [row["vmid"] for row in result["started"]]))
-        warnings += map(_maintenance_warning, _maintenance_in_force(record, seen))
-        warnings += describe_changes(session, work.record, seen).values()
-        for guest, home in _guests_away(record, seen, moving_too=True):
-            why = f"it is on {guest.node}, not on {home}" if guest.node != home else f"it is migrating away from {home}"
-            remedy = f"ansible-playbook pve.mobility.migrate -e guests={guest.vmid} -e target={home}"
-            result["left"].append({"vmid": guest.vmid, "name": guest.name, "why": why, "remedy": remedy})
-            report.say(f"  {guest.label}  is not brought back: {why}")
-        if not check:
-            modes = [Loan(flag.kind, flag.subject) for flag in _maintenance_in_force(record, seen)]
-            warnings += hand_over(work.records, [*modes, *returns.kept])
-            warnings += hand_over_starts(work.require_lease())
-            work.require_lease().close()
+        return _after_maintenance(WayBack(work, request, report, check=check), _abandon, gives_up=True)
+
+
+def _abandon(way: WayBack) -> dict[str, Any]:
+    work, request, report, check = way.work, way.request, way.report, way.check
+    session = work.session
+    result: dict[str, Any] = {
+        "node": request.node,
+        "journal": str(work.path),
+        "moves": [],
+        "left": [],
+        "started": [],
+    }
+    record, seen = work.record, read_resources(session)
+    if work.found is None and record.settled:
+        find_node(seen, work.subject)
+        damaged = work.path.is_file() and not work.journal.journal.events
+        if damaged and not check:
             Journal(work.path, []).renew()
-        verb = "will be" if check else "was"
-        report.say(f"The drain of {work.subject} {verb} given up, and its record removed")
-        return result | {"changed": True, "warnings": warnings}
+        report.say(f"No drain of {work.subject} is recorded")
+        if damaged:
+            return result | {"changed": True, "warnings": [unreadable_message(work, seen, "journal")]}
+        if work.records.were_overwritten():
+            return result | {"changed": False, "warnings": [unreadable_message(work, seen, "record")]}
+        return result | {"changed": False, "warnings": []}
+    warnings = work.warnings
+    try:
+        result["started"] = _start_stopped_guests(work, seen, report, check)
+        warnings += [error.message for error in work.failed_starts]
+        if check:
+            for guest in left_off_by_migrations(work.records, record, work.found):
+                report.say(f"  {guest.label}  will be started")
+        else:
+            start_left_off(session, work.require_lease(), report)
+            warnings += undo_changes(work.require_lease(), report).warnings
+    except TaskFailed as error:
+        warnings.append(error.message)
+    kept = way.failback_to_keep()
+    returns = work.give_back(report, check=check, ending=[loan for loan in work.ha_loans if loan not in kept])
+    returns.owed += still_owed(work.records, kept)
+    warnings += [*dict.fromkeys(kept.values()), *returns.sentences()]
+    seen = read_resources(session)
+    if record.problem:
+        warnings.append(unreadable_message(work, seen, "record", [row["vmid"] for row in result["started"]]))
+    if not work.leaves_maintenance:
+        warnings += map(_maintenance_warning, _maintenance_in_force(record, seen))
+    warnings += describe_changes(session, work.record, seen).values()
+    by_ha = {loan.subject for loan in returns.given}
+    for guest, home in _guests_away(work.record, seen, moving_too=True):
+        if guest.sid in by_ha:
+            report.say(f"  {guest.label}  is left to HA's failback")
+            continue
+        why = f"it is on {guest.node}, not on {home}" if guest.node != home else f"it is migrating away from {home}"
+        remedy = f"ansible-playbook pve.mobility.migrate -e guests={guest.vmid} -e target={home}"
+        result["left"].append({"vmid": guest.vmid, "name": guest.name, "why": why, "remedy": remedy})
+        report.say(f"  {guest.label}  is not brought back: {why}")
+    if not check:
+        modes = [Loan(flag.kind, flag.subject) for flag in _maintenance_in_force(record, seen)]
+        warnings += hand_over(work.records, [*modes, *returns.kept])
+        warnings += hand_over_starts(work.require_lease())
+        work.require_lease().close()
+        Journal(work.path, []).renew()
+    verb = "will be" if check else "was"
+    report.say(f"The drain of {work.subject} {verb} given up, and its record removed")
+    return result | {"changed": True, "warnings": warnings}
 
 
 def _return_to_service(
     work: DrainRecord, request: DrainRequest, report: Report, check: bool, step: str
 ) -> dict[str, Any]:
     """Start stopped guests, enable HA rules, update the record's step and flags, and return a result."""
-    work.require_node_not_held()
     seen, record = read_resources(work.session), work.record
     if request.node:
         find_node(seen, request.node)
@@ -221,7 +265,7 @@ def _return_to_service(
     started = _start_stopped_guests(work, seen, report, check, but=later)
     enabled = bool(work.give_back(report, check=check).given)
     modes = _maintenance_in_force(record, seen)
-    flags = (*modes, *(flag for flag in work.record.flags if flag.kind == RULE_DISABLED))
+    flags = (*modes, *(loan.flag for loan in work.ha_loans))
     step = record.step if record.data else step
     is_outdated = (flags, step) != (record.flags, record.step) or record.settled
     if not check and (work.found or started) and is_outdated:
@@ -357,6 +401,8 @@ def _plan_return(work: DrainRecord, request: DrainRequest) -> Plan:
     nodes = {item.node for item in work.record.away}
     state = next(planning_snapshots(work, lambda guest: guest.vmid in owed or guest.node in nodes))
     state = replace(state, guests=work.as_started(state.guests))
+    if work.leaves_maintenance:
+        state = as_in_service(state, work.subject)
     away = _guests_away(work.record, Resources(state.guests, state.nodes))
     homes = {guest.vmid: home for guest, home in away if guest.vmid in owed}
     policy = request.policy.with_debts(work.record.homes, work.record.changes)
@@ -394,76 +440,3 @@ def _maintenance_in_force(record: WorkRecord, seen: Resources) -> tuple[RecordFl
 
 def _maintenance_warning(flag: RecordFlag) -> str:
     return f"{flag.subject} is still in HA maintenance mode. The module node_maintenance ends it with state: inactive."
-
-
-def _would_see_earlier_drain(work: DrainRecord) -> bool:
-    """Return whether a drain with the same settings would have left a trace that this run can see."""
-    return bool(work.journal.journal.events) or not work.records.remedy_to_record_in_cluster()
-
-
-def _no_record_message(work: DrainRecord, what: str) -> str:
-    return (
-        f"It is unknown which guests {what}: this run does not use the record in the cluster, and this machine has no"
-        f" drain of {work.subject} in {work.path.parent}. Run this where the drain ran, with the same journal option."
-    )
-
-
-def _nothing_recorded_warning(work: DrainRecord) -> str:
-    """Return the warning for a return without a record.
-
-    :raises NotFound: guests have left the node, but no record says which of them have to return.
-    """
-    node, seen = work.subject, read_resources(work.session)
-    if work.records.were_overwritten() and _departed_guests(work, seen):
-        raise NotFound(_unreadable_message(work, seen, "record"))
-    finished_here = work.path.with_name(f"{work.path.name}.old").exists()
-    if not finished_here and not _would_see_earlier_drain(work) and _departed_guests(work, seen):
-        raise NotFound(_no_record_message(work, "have to return"))
-    nothing = f"No guest was migrated back or started: no unfinished drain of {node} is recorded."
-    if not (departed := _departed_guests(work, seen, since=work.records.now() - RECENT_S)):
-        return nothing
-    message = (
-        f"{nothing} But {format_short_list(departed)} recently left {node}. After a drain with record=file, an older"
-        " token or an older release, run this where that drain ran. Otherwise use pve.mobility.migrate, or"
-        " state=restored to migrate nothing."
-    )
-    # A guest that has just returned may still be listed as stopped.
-    here = take_closing_look(work.session, (), [node]).guests.values()
-    if not any(guest.running for guest in here if guest.node == node):
-        raise NotFound(message)
-    return message
-
-
-def _unreadable_message(work: DrainRecord, seen: Resources, what: str, started: list[int] | None = None) -> str:
-    """Return the message for a record or journal that cannot be read, with the guests to check."""
-    off = [
-        guest.label
-        for guest in seen.guests
-        if guest.node == work.subject and not guest.running and not guest.template and guest.vmid not in (started or ())
-    ]
-    guesses = (("shut down", off), ("moved", _departed_guests(work, seen)))
-    listed = "".join(f" It may have {done} {', '.join(names)}." for done, names in guesses if names)
-    return f"The {what} of the drain could not be read.{listed} Check guests and maintenance mode of {work.subject}."
-
-
-def _departed_guests(work: DrainRecord, seen: Resources, since: int = 0) -> list[str]:
-    """Return the labels of the guests that are elsewhere after a move from the node, by anyone.
-
-    :param since: the Unix time from which moves count.
-    """
-
-    @cache
-    def departures(name: str) -> Counter[int | None]:
-        """Count for each guest how often it has left a node."""
-        node = seen.node(name)
-        if node is None or not node.online:
-            return Counter()
-        return Counter(task.vmid for task in newest_tasks(work.session, name).of_type(*MIGRATIONS).since(since))
-
-    labels = []
-    for guest in seen.guests:
-        times_left = departures(work.subject)[guest.vmid]
-        # A guest that has left its present node just as often was only a visitor.
-        if times_left and times_left > departures(guest.node)[guest.vmid]:
-            labels.append(guest.label)
-    return labels

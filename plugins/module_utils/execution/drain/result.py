@@ -117,8 +117,9 @@ def _failed_attempt_rows(state: RunState) -> list[Row]:
 
 
 def planned_guest_rows(session: Session, result: Mapping[str, Any]) -> list[dict[str, Any]]:
-    """Return rows for the guests of the plan in a result, and for those that were started again."""
+    """Return rows for the guests of the plan in a result, for those that HA brings back, and for started ones."""
     planned = {row["vmid"]: ("shutdown", "") for row in result.get("started", ())}
+    planned |= {row["vmid"]: (row["action"], row["target"]) for row in result.get("guests", ())}
     if result.get("plan"):
         planned = guest_actions_of_step(parse_plan(result["plan"]), result["step"]) | planned
     return guest_rows(session.retry(lambda: read_resources(session)).guests, planned) if planned else []

@@ -30,7 +30,7 @@ from ..executor.other_runs import OtherRuns
 from ..executor.state import RunState
 from ..executor.view import ClusterView
 from ..guest.discs import report_ejected, take_out
-from ..loans.failback import turn_failback_off
+from ..loans.failback import borrow_failback, failback_loans
 from ..loans.ha_rules import disable_rules
 from ..loans.lender import Lender
 from ..locate import LIST_LAG_S
@@ -166,7 +166,7 @@ class DrainStep:
         """Keep HA from bringing back the guests that are about to leave their preferred node."""
         entries = (entry for entry in self.state.entries.values() if entry.open and entry.move.steered)
         if sids := {entry.guest.sid for entry in entries} - self._steered:
-            turn_failback_off(self.lender, sids)
+            borrow_failback(self.lender, failback_loans(self.session, sids))
             self._steered |= sids
             self.view.expire()
 

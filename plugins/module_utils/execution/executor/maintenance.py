@@ -58,6 +58,7 @@ class MaintenanceRequest:
         back.
     :ivar accepts_deaths: whether live moves go on, however many VMs die.
     :ivar accepts_failed_guests: whether a guest that fails after its move is only a warning.
+    :ivar staying_away: the services whose failback the caller has turned off, so that they do not come back.
     """
 
     node: str
@@ -68,6 +69,7 @@ class MaintenanceRequest:
     asked_before: bool = False
     accepts_deaths: bool = False
     accepts_failed_guests: bool = False
+    staying_away: frozenset[str] = frozenset()
 
 
 def run(
@@ -106,16 +108,9 @@ def run(
     return _add_move_outcomes(session, request, result, moves, failure)
 
 
-def follow_end(session: Session, node: str, report: Report, once_in_service: Callable[[], object]) -> dict[str, Any]:
-    """Follow the end of maintenance mode that an earlier task has asked for, and return the result of :func:`run`.
-
-    :param once_in_service: a function to call as soon as HA leaves guests on the node, while it brings others back.
-    """
-    clock, polls_in_service = session.clock, 0
-
-    def is_heard() -> bool:
-        seen = _read_maintenance(session, node)
-        return not (seen.requested or seen.queued)
+def once_in_service(session: Session, node: str, act: Callable[[], object]) -> Callable[[], None]:
+    """Return a chore that acts once, as soon as HA leaves guests on a node whose maintenance mode ends."""
+    polls_in_service = 0
 
     def chore() -> None:
         nonlocal polls_in_service
@@ -124,13 +119,9 @@ def follow_end(session: Session, node: str, report: Report, once_in_service: Cal
                 polls_in_service += 1
             # By the second poll, the migrations are known, and so are judged however long the function takes.
             if polls_in_service == 2:
-                once_in_service()
+                act()
 
-    if wait(is_heard, clock, clock.monotonic() + HA_ACTS_S, POLL, "the HA manager"):
-        # The next task waits for as long as the user wants.
-        with session.while_waiting(chore), ignoring(TimedOut):
-            return run(session, MaintenanceRequest(node, active=False, asked_before=True), report=report)
-    return {"changed": False}
+    return chore
 
 
 def _give_up(session: Session, request: MaintenanceRequest, host: Host | None, moves: HaMoves, *, own: bool) -> str:
@@ -303,7 +294,7 @@ def _await_switch(session: Session, request: MaintenanceRequest, until: float | 
         if moves.why_to_give_up:
             return True
         entered = seen.entered and (seen.node_state == "maintenance" or not request.restart_follows)
-        has_switched = entered if request.active else seen.left
+        has_switched = entered if request.active else seen.calm and request.staying_away.issuperset(seen.to_return)
         if has_switched:
             return not moves.busy
         now = session.clock.monotonic()
@@ -363,7 +354,7 @@ def _result(
     to_return, warning = list(now.to_return), ""
     if not request.active:
         # The HA manager forgets a service that failed to return.
-        to_return = sorted({*before.to_return, *to_return} - {item.sid for item in now.services})
+        to_return = sorted({*before.to_return, *to_return} - {item.sid for item in now.services} - request.staying_away)
         if to_return and now is not before:
             warning = (
                 f"{', '.join(to_return)} did not come back to {before.node}: an HA rule prevents it, or they have been"

@@ -8,34 +8,48 @@ from collections.abc import Collection
 from functools import partial
 
 from ...api import read
-from ...model.ha.ha_config import NODES, fails_back
+from ...api.session import Session
+from ...model.ha.ha_config import HaRule, bundles
 from ...model.records.record import FAILBACK_OFF
+from ...model.software.release import parse_version
 from ...planning.loans.loan import Loan
+from ..rights import missing_privileges, read_rights
 from .lender import Lender
 
 
-def turn_failback_off(lender: Lender, sids: Collection[str]) -> list[str]:
-    """Record and turn off the failback of these HA resources. Return those for which it was on.
+def may_borrow_failback(session: Session) -> bool:
+    """Return whether this account may change HA's settings."""
+    return not missing_privileges(read_rights(session), ["drain.relax"])
 
-    Before 9.0 it is a setting of the group. All its members are recorded, because the upgrade copies it to them.
-    """
-    session = lender.session
-    resources = {resource.sid: resource for resource in session.retry(partial(read.ha_resources, session))}
-    rules = [rule for rule in session.retry(partial(read.ha_rules, session)) if rule.type == NODES]
-    loans: list[Loan] = []
-    settings: dict[tuple[str, str], None] = {}
-    for rule in rules:
-        for sid in sorted(resources.keys() & set(sids) & set(rule.sids)):
-            if not fails_back(resources[sid], [rule]):
-                continue
-            group = rule.id if rule.group else ""
-            loans += [Loan(FAILBACK_OFF, member, group) for member in (rule.sids if group else [sid])]
-            settings["" if group else sid, group] = None
+
+def borrow_failback(lender: Lender, loans: Collection[Loan]) -> None:
+    """Record loans of :func:`failback_loans`, and then turn their failback off."""
     if loans:
         lender.record(loans)
-    for sid, group in settings:
+    settings = (("", loan.detail) if loan.detail else (loan.subject, "") for loan in loans)
+    for sid, group in dict.fromkeys(settings):
         switch_failback(lender, sid, group, on=False)
-    return sorted({loan.subject for loan in loans}.intersection(sids))
+
+
+def failback_loans(session: Session, sids: Collection[str]) -> list[Loan]:
+    """Return the loans after which HA leaves these resources where they are, whether or not a rule names them.
+
+    Before 9.0, only groups have the setting. All members are recorded, because the upgrade copies it to them.
+    """
+    rules = session.retry(partial(read.ha_rules, session))
+    if not _resources_have_failback(session, rules):
+        groups = [rule for rule in rules if rule.failback and set(sids).intersection(rule.sids)]
+        return [Loan(FAILBACK_OFF, member, group.id) for group in groups for member in group.sids]
+    together = bundles(rules)
+    wanted = set(sids).union(*(together.get(sid, ()) for sid in sids))
+    resources = session.retry(partial(read.ha_resources, session))
+    return [Loan(FAILBACK_OFF, resource.sid) for resource in resources if resource.sid in wanted and resource.failback]
+
+
+def _resources_have_failback(session: Session, rules: Collection[HaRule]) -> bool:
+    if rules:
+        return not any(rule.group for rule in rules)
+    return parse_version(session.retry(partial(session.get, "/version"))["version"]) >= (9,)
 
 
 def switch_failback(lender: Lender, sid: str, group: str, *, on: bool) -> None:

@@ -74,6 +74,12 @@ def _with_details(session: Session, loans: Sequence[Loan], now: Surroundings) ->
     return now
 
 
+def with_ha_config(session: Session, now: Surroundings) -> Surroundings:
+    """Return the surroundings with HA's resources and rules."""
+    resources = {resource.sid: resource for resource in session.retry(partial(read.ha_resources, session))}
+    return replace(now, resources=resources, rules=session.retry(partial(read.ha_rules, session)))
+
+
 def _is_migrating(session: Session, guest: Guest) -> bool:
     """Return whether a guest migrates. One that HA ignores has its task before it has its lock."""
     if guest.lock == "migrate" or guest.hastate in MOVING:

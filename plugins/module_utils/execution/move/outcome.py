@@ -16,6 +16,7 @@ from ...common.codec import serialize
 from ...common.ignoring import ignoring
 from ...model.cluster.condition import Condition
 from ...model.cluster.move_failure import explain_move, find_symptom
+from ...model.ha.ha_config import rules_applied_to
 from ...model.verdicts.protection import lost_by_move
 from ...model.zfs.streams import busy_disk, receiver_advice
 from ...work.engine import OUTAGE, wait
@@ -266,7 +267,7 @@ def _explain_ha_override(follower: MoveObserver, node: str) -> str:
         return ""
     rules = []
     with ignoring(ApiError):
-        rules = [rule for rule in read.ha_rules(follower.session) if rule.active and moving.sid in rule.sids]
+        rules = [rule for rule in rules_applied_to(moving.sid, read.ha_rules(follower.session)) if rule.active]
     # A rule about nodes says why; one about other resources may be the reason.
     found = [rule for rule in rules if rule.prefers(node, moving.target)] or rules
     names = [f"HA group {rule.id}" if rule.group else f"HA rule {rule.id}" for rule in found]

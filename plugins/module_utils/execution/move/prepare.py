@@ -35,6 +35,7 @@ from ...model.cluster.condition import Condition
 from ...model.cluster.resources import Guest, Resources, memory_by_vmid, with_least_memory
 from ...model.guests.precondition import Precondition, parse_precondition
 from ...model.guests.startup import parse_startup
+from ...model.ha.ha_config import rules_applied_to
 from ...model.moves.in_flight import MovesInFlight
 from ...model.moves.mapped_devices import wanted_device_counts
 from ...model.moves.move import Mode, MoveFacts
@@ -314,7 +315,7 @@ def _choose_target(session: Session, request: MoveRequest, around: MoveContext, 
         request.require_fitting_type(guest)
         conntrack.require_support(session, request, guest, before)
     jobs = _read_replication_jobs(session, guest, before)
-    rules = read.ha_rules(session) if ha is not None else ()
+    rules = rules_applied_to(guest.sid, read.ha_rules(session)) if ha is not None else ()
     state = around.state
     if state is None and request.preflight == "skip" and not request.eject:
         state = ClusterState()

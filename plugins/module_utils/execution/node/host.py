@@ -11,6 +11,7 @@ import shlex
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from functools import cache
 from typing import TypeVar
 
 from ...api.errors import ApiError, MobilityError, NodeUnreachable, NotFound, TaskFailed
@@ -149,6 +150,24 @@ class ScriptHost(Host):
         if len(outputs) < len(lines):
             raise NodeUnreachable(f"The connection to {self.name} ended during a command: check its network and SSH.")
         return outputs
+
+
+class LateHost(Host):
+    """Only logs in when it gets its first command."""
+
+    def __init__(self, name: str, log_in: Callable[[], Host]) -> None:
+        super().__init__(name)
+        self._host = cache(log_in)
+
+    def run(self, *commands: Argv) -> list[Output]:
+        return self._host().run(*commands)
+
+    def run_line(self, line: str) -> Output:
+        return self._host().run_line(line)
+
+    def prove(self, session: Session, node: str | None) -> str:
+        self.name = self._host().name
+        return self._host().prove(session, node)
 
 
 def query_line(command: Argv) -> str:

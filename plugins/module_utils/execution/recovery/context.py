@@ -17,10 +17,20 @@ from ...common.quantity import format_short_list
 from ...inputs.guests import select_guests
 from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import config_path
-from ...model.records.record import FAILBACK_OFF, FROM_HA, HELD, RecordedGuest, RecordFlag, WorkRecord
-from ...model.records.recovery import AWAITED, KIND, RecoveryPhase, is_retiring
+from ...model.ha.ha_config import bundles
+from ...model.records.record import (
+    BALANCER_OFF,
+    FAILBACK_OFF,
+    FROM_HA,
+    HELD,
+    REMINDER,
+    RecordedGuest,
+    RecordFlag,
+    WorkRecord,
+)
+from ...model.records.recovery import AWAITED, KIND, RecoveryPhase, is_retiring, unsaved_copies
 from ...model.state import ClusterState
-from ...planning.loans.loan import Loan, held_jobs, without_loans
+from ...planning.loans.loan import Loan, held_jobs, loans_of_kind, without_loans
 from ...planning.recovery.plan import Casualty, parse_casualty
 from ...work.engine import wait
 from ...work.record import Lease, Records
@@ -72,8 +82,9 @@ class Recovery(Report):
     lease: Lease | None = None
     unmoved: dict[int, Guest] = field(default_factory=dict)
     """Guests that check mode only pretends to have moved, on the nodes that have their configurations."""
-    advised: list[int] = field(default_factory=list)
-    """Guests whose failback the operator was told to turn off."""
+    unheld: str = ""
+    """Why the last attempt to hold HA still has failed."""
+    has_paused_balancer: bool = False
     parked: dict[int, str] = field(default_factory=dict)
     """The requested HA state of the guests that HA leaves on the dead node, by VMID."""
 
@@ -108,9 +119,27 @@ class Recovery(Report):
     def lender(self) -> Lender:
         return Lender(self.records, None if self.check else self.require_lease, self.report, host=self.shell.host)
 
-    def give_back(self, loans: Iterable[Loan], *, is_ending: bool = False) -> Returns:
+    def loans_of_ha(self, kind: str) -> list[Loan]:
+        """Return the loans of this recovery, and those that stopped or abandoned work has for its guests."""
+        concerned = {debt.vmid for debt in self.record.away} | {copy.vmid for copy in unsaved_copies(self.record)}
+        concerned |= {job.guest for job in self.state.replication_jobs if self.node in (job.source, job.target)}
+        sids = {guest.sid for guest in self.state.guests if guest.vmid in concerned or guest.node == self.node}
+        together = bundles(self.state.ha_rules)
+        subjects = sids.union(*(together.get(sid, ()) for sid in sids))
+        found = loans_of_kind(self.record, kind)
+        for record in self.other_records():
+            if record.kind not in ("upgrade", REMINDER):
+                continue
+            # Work that has ended meanwhile could not resume the balancer, because this recovery kept data.
+            takes_all = kind == BALANCER_OFF and record.kind == REMINDER
+            loans = [loan for loan in loans_of_kind(record, kind) if takes_all or loan.subject in subjects]
+            if loans and not self.records.is_running(record):
+                found += loans
+        return found
+
+    def give_back(self, loans: Iterable[Loan]) -> Returns:
         """Give loans back where that is safe now, and forget those of this recovery that are settled."""
-        returns = give_back(self.lender, loans, own=self.record, is_ending=is_ending, tolerated=(FROM_HA, FAILBACK_OFF))
+        returns = give_back(self.lender, loans, own=self.record, tolerated=(FROM_HA, FAILBACK_OFF, BALANCER_OFF))
         self.result.changed |= bool(returns.given)
         self.save(flags=without_loans(self.record.flags, (loan for loan in returns.settled if loan.work == KIND)))
         return returns

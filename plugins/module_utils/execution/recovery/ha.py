@@ -16,15 +16,12 @@ from ...api.task_list import (
 from ...common.quantity import format_duration, format_short_list
 from ...model.cluster.resources import Guest
 from ...model.ha.manager import RECOVERING
-from ...model.records.record import FAILBACK_OFF, FROM_HA, REMINDER
-from ...model.records.recovery import unsaved_copies
-from ...planning.loans.kinds import KINDS
-from ...planning.loans.loan import Loan, loans_of_kind, taken_from_ha
+from ...model.records.record import FROM_HA
+from ...planning.loans.loan import taken_from_ha
 from ...planning.recovery.misplaced import Misplaced
-from ..loans.failback import turn_failback_off
-from ..loans.surroundings import read_surroundings
 from ..locate import read_resources
 from .context import Recovery
+from .standstill import hold_ha_still
 
 RECOVERY_S = 600.0
 """Seconds to wait for HA to recover guests. The HA manager needs two or three minutes."""
@@ -127,9 +124,9 @@ def _why_in_use(run: Recovery, planned: Guest, now: Guest | None) -> str:
 def give_back_to_ha(run: Recovery) -> None:
     """Let HA manage the guests again that this recovery, or an upgrade that has stopped, has taken from it.
 
-    Those of a node that is offline stay ignored. Failback is borrowed for those that it would take over kept data.
+    Those of a node that is offline stay ignored.
     """
-    loans = _loans_of_ha(run, FROM_HA)
+    loans = run.loans_of_ha(FROM_HA)
     if not loans:
         return
     if run.check:
@@ -137,45 +134,13 @@ def give_back_to_ha(run: Recovery) -> None:
         given = {loan.subject: loan.detail for loan in loans if loan.subject not in waiting}
         run.save(from_ha={sid: state for sid, state in taken_from_ha(run.record).items() if sid not in given})
     else:
-        _protect_kept_data(run, loans)
+        hold_ha_still(run)
         returns = run.give_back(loans)
         if returns.errors:
             run.result.failures += returns.sentences(with_commands=False)
         given = {loan.subject: loan.detail for loan in returns.given}
     resources = tuple(replace(one, state=given.get(one.sid, one.state)) for one in run.state.ha_resources)
     run.state = replace(run.state, ha_resources=resources)
-
-
-def give_failback_back(run: Recovery) -> None:
-    """Turn failback on again for the guests whose old data is kept now."""
-    if not run.check:
-        returns = run.give_back(_loans_of_ha(run, FAILBACK_OFF), is_ending=True)
-        run.result.notes += returns.sentences(with_commands=False)
-
-
-def _loans_of_ha(run: Recovery, kind: str) -> list[Loan]:
-    """Return the loans of this recovery, and those of upgrades that are not at work for the guests of its node."""
-    concerned = {debt.vmid for debt in run.record.away} | {copy.vmid for copy in unsaved_copies(run.record)}
-    concerned |= {job.guest for job in run.state.replication_jobs if run.node in (job.source, job.target)}
-    sids = {guest.sid for guest in run.state.guests if guest.vmid in concerned or guest.node == run.node}
-    found = loans_of_kind(run.record, kind)
-    for record in run.other_records():
-        if record.kind in ("upgrade", REMINDER) and (loans := loans_of_kind(record, kind)):
-            found += [] if run.records.is_running(record) else [loan for loan in loans if loan.subject in sids]
-    return found
-
-
-def _protect_kept_data(run: Recovery, loans: Sequence[Loan]) -> None:
-    """Turn failback off for the ignored guests that HA would migrate over data that is kept."""
-    now = read_surroundings(run.records, loans, run.record)
-    guests = filter(None, (now.guest(loan.subject) for loan in loans if KINDS[FROM_HA].is_in_force(loan, now)))
-    if sids := [guest.sid for guest in guests if now.kept_data_at_risk(guest, failback=True)]:
-        turned_off = turn_failback_off(run.lender, sids)
-        run.record = replace(run.record, flags=run.require_lease().record.flags)
-        resources = (replace(one, failback=False) if one.sid in turned_off else one for one in run.state.ha_resources)
-        run.state = replace(run.state, ha_resources=tuple(resources))
-        if turned_off:
-            run.result.notes.append(f"The failback of {format_short_list(turned_off)} is off until the recovery ends.")
 
 
 def set_state(run: Recovery, sid: str, state: str) -> str:

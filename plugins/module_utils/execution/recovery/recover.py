@@ -18,11 +18,10 @@ from ...common.grouped import group_by_key
 from ...common.quantity import format_count, format_short_list, format_size, join_with_and
 from ...model.cluster.resources import Guest
 from ...model.moves.mapped_devices import wanted_device_counts
-from ...model.records.left_behind import failback_command
 from ...model.records.record import RecordedGuest, format_utc
 from ...model.records.recovery import recover_node_command, unsaved_copies
 from ...planning.loans.loan import held_jobs
-from ...planning.recovery.ha import guests_with_failback, stuck_manager_messages
+from ...planning.recovery.ha import stuck_manager_messages
 from ...planning.recovery.misplaced import Misplaced, with_guests_on
 from ...planning.recovery.plan import Casualty, Rescue, RescuePlanner, RescuePolicy
 from ..guest.debts import debts_for_departures, make_debt
@@ -45,6 +44,7 @@ from .proof import require_fit_to_fence, require_off, require_quorum
 from .receivers import WaitingReceivers
 from .redundancy import restore_redundancy
 from .reunion import misplaced_from_dead_node, move_guests_to_their_disks
+from .standstill import describe_standstill, hold_ha_still
 from .starts import Starter, owed_starts, unsettled_starts
 from .takeover import may_take_over, take_over
 
@@ -92,6 +92,7 @@ def recover(run: Recovery) -> None:
         holds.hold_jobs(run, holds.holds_for_others(run))
     else:
         _report_duplicate_guests(run)
+    hold_ha_still(run)
     if not result.guests:
         which = "selected guest" if run.request.guests else "guest"
         result.headline += f" No {which} is left to recover."
@@ -186,6 +187,7 @@ def _rescue(
     _record_planned_moves(run, planned, [item for item in items if item.guest.vmid not in movable], owed)
     if node in run.state.offline:
         holds.hold_jobs(run, [hold for rescue in rescues for hold in holds.holds_for(run, rescue)])
+        hold_ha_still(run)
     stuck = move_back_to_dead_node(
         run, [movable[rescue.guest.vmid] for rescue in planned if rescue.guest.vmid in movable], before
     )
@@ -473,27 +475,6 @@ def _update_guest_locations(run: Recovery, planned: Sequence[Rescue], *, with_jo
     run.note_moves(places)
 
 
-def _warn_of_failback(run: Recovery, vmids: Sequence[int]) -> None:
-    """Add a note that HA will move guests back when the node returns, overwriting its last writes.
-
-    Only a run that can record its advice gives the command, so that failback is not left off for ever.
-    """
-    found = guests_with_failback(run.state, run.node, vmids)
-    if not found:
-        return
-    commands = " && ".join(dict.fromkeys(failback_command(guest, rule, on=False) for guest, rule in found))
-    if run.check:
-        advice = "Without --check, this shows how to keep it."
-    else:
-        advice = f"To keep that, turn failback off until the recovery has ended: {commands}"
-    labels = format_short_list([guest.label for guest, _rule in found])
-    run.result.notes.append(
-        f"HA migrates {labels} back as soon as {run.node} returns, which overwrites what {run.node} wrote last."
-        f" {advice}"
-    )
-    run.advised = [guest.vmid for guest, _rule in found]
-
-
 def _note_next_steps(run: Recovery) -> None:
     """Add notes to the result about held replication and what the operator does next."""
     node, notes = run.node, run.result.notes
@@ -501,9 +482,7 @@ def _note_next_steps(run: Recovery) -> None:
         jobs = f"{format_count(len(held), 'job')}: {format_short_list(held)}"
         verb = "would be" if run.check else "is"
         notes.append(f"Replication {verb} held, to keep what {node} wrote last ({jobs}).")
-    unsaved = [copy.vmid for copy in unsaved_copies(run.record) if copy.node == node]
-    if node in run.state.offline:
-        _warn_of_failback(run, [*unsaved, *(guest.vmid for guest in run.state.guests_on(node))])
+    notes += describe_standstill(run)
     if run.check or run.record.settled:
         return
     off = [str(row.vmid) for row in run.result.guests.values() if row.state == "stopped" and not row.start]

@@ -47,11 +47,8 @@ def update_reminders(run: Recovery) -> None:
 
 
 def _failback_reminders(run: Recovery, before: Collection[LeftBehind]) -> list[LeftBehind]:
-    """Return the reminders for guests whose failback may still be turned off.
-
-    Until the recovery has ended, the operator may still follow the advice.
-    """
-    found = [LeftBehind(FAILBACK, vmid, run.node) for vmid in run.advised]
+    """Return the reminders that are still due of those for failback. Releases up to 1.7.0 advised turning it off."""
+    found = []
     for item in before:
         if item.kind != FAILBACK:
             continue

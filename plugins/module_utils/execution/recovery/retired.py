@@ -19,10 +19,11 @@ from ..node.ceph import read_ceph_of
 from . import holds
 from .context import Recovery
 from .finder import DiskFinder
-from .ha import give_back_to_ha, give_failback_back
+from .ha import give_back_to_ha
 from .misplaced import find_misplaced
 from .receivers import WaitingReceivers
 from .redundancy import restore_redundancy
+from .standstill import release_ha
 from .starts import Starter, owed_starts, unsettled_starts
 
 REMOVAL_S = 300.0
@@ -75,7 +76,7 @@ def retire_node(run: Recovery) -> None:
         result.headline = f"{verb} {format_count(len(removed), 'replication job')} to {node}."
     else:
         result.headline = f"No replication job to {node} was removed."
-    give_failback_back(run)
+    release_ha(run, is_finished=True)
     run.note_held_jobs()
     kinds = sorted({mapping.kind for mapping in run.state.mappings})
     mappings = {kind: session.retry(partial(session.get, f"/cluster/mapping/{kind}")) for kind in kinds}

@@ -4,16 +4,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 from functools import partial
 
-from ...api.errors import Blocked
+from ...api.errors import ApiError, Blocked
+from ...checks.devices import FORCED
 from ...checks.media import CLOUDINIT_NAME
 from ...checks.nodes import CORDONED
 from ...checks.replication import HELD
-from ...common.quantity import format_short_list, singular_or_plural
+from ...common.quantity import format_short_list, join_with_and, singular_or_plural
 from ...model.cluster.resources import Guest
+from ...model.ha.ha_config import bundles
 from ...model.records.record import cordoned_nodes
 from ...model.records.recovery import awaited_jobs, holding_recovery_node, unsaved_copies
 from ...model.replication.jobs import ReplicationJob
@@ -21,14 +23,17 @@ from ...model.verdicts.pending_undo import deferred_returns
 from ...planning.loans.loan import held_jobs
 from ...work.report import SILENT
 from ..executor.batch import migrate_all
+from ..locate import read_resources
 from ..move.policy import resolve_placement
 from . import holds
 from .context import Recovery
-from .ha import give_back_to_ha, give_failback_back
+from .ha import give_back_to_ha
 from .receivers import WaitingReceivers
 from .replicas import await_copies
 from .reunion import move_guests_to_their_disks
+from .standstill import guests_failing_back, release_ha
 from .starts import Starter, owed_starts, run_inside, unsettled_starts
+from .takeover import removed_devices
 
 _ENDED_BY_RELEASE = frozenset(kind.id for kind in (HELD, CLOUDINIT_NAME))
 """Findings that only check mode sees, because it leaves the holds and the old disks in place."""
@@ -66,6 +71,7 @@ def reintegrate_node(run: Recovery) -> None:
     starter.finish()
     guests = list(filter(None, (run.state.guest(debt.vmid) for debt in run.record.away)))
     away = [guest for guest in guests if guest.node != node]
+    away += [guest for guest in guests_failing_back(run) if guest.vmid not in run.record.homes]
     twins = sorted(run.shell.running_on(node, (guest.vmid for guest in away if not guest.lock)))
     if twins:
         vmids = format_short_list([str(vmid) for vmid in twins])
@@ -99,10 +105,16 @@ def reintegrate_node(run: Recovery) -> None:
     for guest in homeward:
         if guest.vmid in obstacles:
             run.result.of(guest).problem = obstacles[guest.vmid]
-    _move_home(run, [guest for guest in homeward if guest.vmid not in obstacles])
+    ready = _without_held_partners(
+        run, [guest for guest in homeward if guest.vmid not in obstacles], chosen - obstacles.keys() - unsaved
+    )
+    leaders = _partners_with_devices(run, ready)
+    _move_home(run, leaders)
+    _move_home(run, [guest for guest in ready if guest not in leaders])
     give_back_to_ha(run)
-    give_failback_back(run)
     left = {guest.vmid for guest in away if guest.vmid not in chosen or run.result.of(guest).problem}
+    release_ha(run, is_finished=not left)
+    _warn_of_removed_devices(run, {guest.vmid for guest in guests})
     run.save(
         away=[debt for debt in run.record.away if debt.vmid in left],
         stopped=unsettled_starts(run) if run.request.start != "none" else (),
@@ -122,6 +134,24 @@ def _await_copies(run: Recovery, jobs: Sequence[ReplicationJob]) -> set[int]:
     failed = await_copies(run, {job.id: job for job in (*reachable, *jobs)}.values())
     run.save(awaited={job.id for job in earlier if job.guest in failed})
     return failed
+
+
+def _warn_of_removed_devices(run: Recovery, vmids: Collection[int]) -> None:
+    """Name what the recovery has removed from guests, and nobody has added again."""
+    session = run.session
+    for guest in session.retry(partial(read_resources, session)).guests:
+        if guest.vmid not in vmids:
+            continue
+        try:
+            removed = removed_devices(session.get(f"{guest.path}/config"))
+        except ApiError as error:
+            run.result.warnings.append(f"It is unknown whether {guest.label} has all its devices: {error.message}")
+            continue
+        if removed:
+            run.result.warnings.append(
+                f"{guest.label} still lacks {join_with_and(removed)}, which the recovery has removed. Its notes have"
+                f" the old settings; add them again when it is on {run.node}."
+            )
 
 
 def _note_kept_datasets(run: Recovery) -> None:
@@ -146,13 +176,38 @@ def _note_kept_datasets(run: Recovery) -> None:
         run.result.notes.append(note)
 
 
+def _without_held_partners(run: Recovery, guests: Sequence[Guest], free: Collection[int]) -> list[Guest]:
+    """Return the guests whose HA partners may all go home too, and note why the others wait."""
+    together = bundles(run.state.ha_rules)
+    found = []
+    for guest in guests:
+        partners = filter(None, map(run.state.guest_of, sorted(together.get(guest.sid, ()))))
+        held = [one for one in partners if one.managed and one.node != run.node and one.vmid not in free]
+        if held:
+            run.result.of(guest).problem = f"HA would take {held[0].label} along, which is not to return yet"
+        else:
+            found.append(guest)
+    return found
+
+
+def _partners_with_devices(run: Recovery, guests: Sequence[Guest]) -> list[Guest]:
+    """Return the guests that have to lead their HA partners home: a consent does not cover those taken along."""
+    together = bundles(run.state.ha_rules)
+    sids = {sid for guest in guests for sid in together.get(guest.sid, ())}
+    partners = [guest for guest in run.state.guests if guest.sid in sids and guest.managed and guest.node != run.node]
+    stored = filter(None, (run.stored_guest(guest.vmid) for guest in partners))
+    with_devices = {item.guest.vmid for item in run.read_configs(stored) if item.config.devices}
+    return [guest for guest in partners if guest.vmid in with_devices]
+
+
 def _move_home(run: Recovery, guests: Sequence[Guest]) -> None:
     if not guests:
         return
     request = replace(run.request.move, targets=(run.node,), timeout=run.request.timeout)
     request = replace(request, proofs=replace(request.proofs, inside=partial(run_inside, run)))
     # The cordon of this recovery only protects guests whose old disks are still in the way, and none of those moves.
-    accept = frozenset({CORDONED.id})
+    # The devices of a guest that HA has recovered are those of this node.
+    accept = frozenset({CORDONED.id, FORCED.id})
     request = replace(request, accept=accept | _ENDED_BY_RELEASE if run.check else accept)
     if not run.check:
         run.require_lease()

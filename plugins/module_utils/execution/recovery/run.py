@@ -118,6 +118,8 @@ def _run_recovery(
                 "abandoned": _abandon,
             }
             actions[request.state](recovery)
+            if recovery.unheld:
+                recovery.result.failures.append(recovery.unheld)
             if record is not None and recovery.record.settled and not check and request.state != "abandoned":
                 # Releasing removes an empty record that an interrupted run has left.
                 recovery.require_lease()

@@ -4,8 +4,9 @@
 
 from __future__ import annotations
 
+import re
 import shlex
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from functools import partial
 
 from ...api.errors import Blocked
@@ -16,6 +17,7 @@ from ...work.record import Lease
 from ..volume_gate import require_replica_unused
 from .context import Recovery
 
+_REMOVED = "recover_node removed"
 COPY_LEASE_S = 6 * 3600
 """Seconds of the lease during a copy. The lease cannot be renewed while a command copies a disk."""
 
@@ -66,7 +68,7 @@ def takeover_command(rescue: Rescue, now: int) -> str:
     current = [key for key in rescue.missing if not key.startswith(PENDING)]
     if current:
         # A line that becomes a comment shows in the notes of the guest. Snapshots follow the first bracket.
-        scripts.append(f"1,/^\\[/s/^({'|'.join(current)}):/#recover_node removed \\1:/")
+        scripts.append(f"1,/^\\[/s/^({'|'.join(current)}):/#{_REMOVED} \\1:/")
     if pending := _lost_pending_keys(rescue):
         scripts.append(f"/^\\[(PENDING|pve:pending)\\]/,/^\\[/s/^({'|'.join(pending)}):.*//")
     if rescue.stale_lock:
@@ -74,6 +76,12 @@ def takeover_command(rescue: Rescue, now: int) -> str:
     if scripts:
         lines.append(shlex.join(["sed", "-i", "-E", *(word for script in scripts for word in ("-e", script)), new]))
     return " && ".join(lines)
+
+
+def removed_devices(config: Mapping[str, object]) -> list[str]:
+    """Return the keys that a takeover has turned into notes, and that a configuration of the API still lacks."""
+    noted = re.findall(rf"^{_REMOVED} ([\w.]+):", str(config.get("description", "")), re.MULTILINE)
+    return [key for key in dict.fromkeys(noted) if key not in config]
 
 
 def _lost_pending_keys(rescue: Rescue) -> list[str]:

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Remembers where a finished upgrade has left guests, so that ``homing=end`` can still bring them home."""
+"""The homes of an upgrade's guests: when they can be reached, and their note for a later ``homing=end``."""
 
 from __future__ import annotations
 
@@ -8,17 +8,24 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from ...api.errors import MobilityError
+from ...api import read
+from ...api.errors import MobilityError, TaskFailed
 from ...common.codec import Malformed, deserialize, serialize
 from ...common.grouped import group_by_key
 from ...common.ignoring import log_ignored
 from ...common.propstring import natural_sort_key
 from ...model.cluster.resources import Resources
+from ...model.ha.timing import HA_OVERDUE_S, HA_ROUND_S
+from ...model.moves.predicted_precondition import keeps_ha_groups
 from ...model.records.guest_changes import GuestChanges
 from ...model.records.notes import NoteKind, note_kind
 from ...model.records.record import REMINDER, RecordedGuest, WorkRecord
+from ...planning.placement.plan import Plan
+from ...planning.upgrade.reach import out_of_reach
+from ...work.engine import wait
 from ...work.stores import FileStore
 from ..guest.debts import review
+from ..snapshot.collect import SnapshotParts, collect_snapshot
 from .run import UpgradeRun, UpgradeTask
 
 VALID_S = 7 * 86400
@@ -97,6 +104,37 @@ def homes_of_absent_guests(run: UpgradeRun, where: Mapping[int, str]) -> dict[in
     :param where: the node of each guest.
     """
     return {row.vmid: row.node for row in run.lease.record.away if where.get(row.vmid, row.node) != row.node}
+
+
+def require_within_reach(run: UpgradeRun, plan: Plan) -> None:
+    """Keep the upgrade open while the home of a guest is only out of reach for now.
+
+    :raises TaskFailed: it is so after the last node, and the user has not accepted that.
+    """
+    accepted = set(run.request.accept_checks)
+    for stay in out_of_reach(plan) if run.progress.all_done else ():
+        home = run.lease.record.homes.get(stay.guest)
+        if home and accepted.isdisjoint({"nodes", f"nodes:{home}"}):
+            raise TaskFailed(
+                f"{stay.label} cannot return to {home} yet: {stay.why}. To leave it on {stay.node}, set"
+                f" accept_checks=nodes:{home}."
+            )
+
+
+def await_ha_rules(run: UpgradeRun) -> None:
+    """After the last node has left 8.4, wait until groups with nofailback are rules. They bar returns."""
+    session = run.session
+    if not (run.progress.all_done and run.progress.choices.major):
+        return
+
+    def are_rules() -> bool:
+        return all(rule.failback for rule in read.ha_rules(session))
+
+    if session.retry(are_rules):
+        return
+    if not keeps_ha_groups(collect_snapshot(session, SnapshotParts(frozenset({"nodes", "node_facts"})))):
+        until = session.clock.monotonic() + HA_OVERDUE_S
+        wait(are_rules, session.clock, until, HA_ROUND_S, "HA to turn its groups into rules")
 
 
 def load_summary(run: UpgradeRun) -> dict[str, Any]:

@@ -26,6 +26,7 @@ from ...planning.upgrade.batches import Batch, as_one_step
 from ...planning.upgrade.planner import plan_homing, plan_renewal, plan_repair, plan_required_returns, plan_separation
 from ...planning.upgrade.policy import Homing, NodeNeeds, UpgradePolicy
 from ...planning.upgrade.progress import NodeStep, Reboot
+from ...planning.upgrade.reach import waiting_for_last_node, with_passing_obstacles
 from ...work.report import Report, Row
 from ..drain import drain
 from ..drain.request import from_options
@@ -38,8 +39,9 @@ from ..move.thin_space import add_up_thin_space
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
 from ..snapshot.link_speeds import with_link_speeds
 from . import loans, service, staying
+from .displaced import displaced_stayers
 from .effect import old_vms
-from .homes import homes_of_absent_guests
+from .homes import await_ha_rules, homes_of_absent_guests, require_within_reach
 from .meanwhile import guests_running_if_long
 from .readiness import wait_for_moves, wait_for_tasks, wait_until_listed
 from .request import GUESTS_CHECK
@@ -139,9 +141,10 @@ def _plan_failbacks(run: UpgradeRun) -> list[Batch]:
     if not homes:
         return []
     state, policy = _read_state_when_idle(run, homes)
-    plan = plan_required_returns(state, homes, policy)
+    plan = with_passing_obstacles(plan_required_returns(state, homes, policy), state, homes, policy)
     row, heading = _homing_row_name(run, 1) + " preferred", "Migrating guests back to their preferred nodes"
-    return _batches_of_return(plan, row, heading) if plan.moves else []
+    is_last_chance = run.progress.all_done and run.progress.choices.homing is Homing.NEVER
+    return _batches_of_return(plan, row, heading) if plan.moves or is_last_chance else []
 
 
 def _plan_apart_again(run: UpgradeRun) -> list[Batch]:
@@ -182,9 +185,10 @@ def _plan_homing(run: UpgradeRun) -> list[Batch]:
     if not homes:
         return []
     state, policy = _read_state_when_idle(run, homes)
-    return _batches_of_return(
-        plan_homing(state, homes, policy), _homing_row_name(run, 1), "Migrating guests back to their nodes"
-    )
+    later = waiting_for_last_node(state, homes) if waiting else set()
+    homes = {vmid: home for vmid, home in homes.items() if vmid not in later}
+    plan = with_passing_obstacles(plan_homing(state, homes, policy), state, homes, policy)
+    return _batches_of_return(plan, _homing_row_name(run, 1), "Migrating guests back to their nodes") if homes else []
 
 
 def _batches_of_return(plan: Plan, row: str, heading: str) -> list[Batch]:
@@ -241,7 +245,8 @@ def plan_protection(run: UpgradeRun) -> list[Batch]:
     state, policy = _read_state_when_idle(run, homes)
     by_rule = homes.keys() & policy.judge.placement.home
     heading = "Migrating guests back to their nodes" if by_rule else "Migrating guests back to their backup jobs"
-    return _batches_of_return(plan_required_returns(state, homes, policy), _homing_row_name(run, 2), heading)
+    plan = with_passing_obstacles(plan_required_returns(state, homes, policy), state, homes, policy)
+    return _batches_of_return(plan, _homing_row_name(run, 2), heading)
 
 
 def _guests_that_must_return(run: UpgradeRun) -> dict[int, str]:
@@ -319,6 +324,7 @@ def _read_state_when_idle(run: UpgradeRun, homes: Mapping[int, str]) -> tuple[Cl
     """Wait for backups and for these guests' moves to end, then return the cluster state and policy."""
     wait_for_tasks(run.task, all_backups=True)
     wait_for_moves(run.task, homes)
+    await_ha_rules(run)
     state = with_link_speeds(run.session, collect_snapshot(run.session, SnapshotParts(EVERYTHING | {"history"})))
     state = state.with_least_memory(planned_memory([run.lease.record]))
     policy = resolve_placement(run.request.policy(run.progress.choices, {}), state.guests, state.nodes)
@@ -341,6 +347,7 @@ def carry_out(run: UpgradeRun, batch: Batch) -> None:
             if changes.discs:
                 targets.pop(changes.vmid, None)
         run.save(away=tuple(guest for guest in run.lease.record.away if targets.get(guest.vmid) != guest.node))
+        require_within_reach(run, batch.plan)
 
 
 def _run_batch(run: UpgradeRun, batch: Batch) -> None:
@@ -417,7 +424,7 @@ def _drain(
         }
         if running:
             running &= {guest.vmid for guest in run.task.resources().guests if guest.node == name}
-        progress.nodes[name].staying = frozenset(running)
+        progress.nodes[name].staying = frozenset(running | displaced_stayers(run, name).keys())
     return result
 
 

@@ -25,6 +25,7 @@ from ..packages.job import FAILED_ON
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
 from . import batches, drain_hooks, guests, loans, moves, service, staying, versions
 from .baseline import remember_faults, require_healthy_as_before
+from .displaced import displaced_stayers, require_stayers_in_place
 from .maintenance_mode import set_maintenance
 from .meanwhile import guests_running_if_long
 from .readiness import (
@@ -308,6 +309,8 @@ def _verify_and_mark_done(run: UpgradeRun, names: list[str]) -> None:
     """Check the guests and the cluster after a round, and mark its nodes as done."""
     progress = run.progress
     guests.require_running(run)
+    for name in names:
+        require_stayers_in_place(run, name)
     if not progress.failed:
         require_serving(run)
         # Replication to a node that has failed cannot catch up. It is checked when that node is finished.
@@ -335,5 +338,7 @@ def release_unfinished_node(run: UpgradeRun, name: str) -> None:
         # The HA manager may not have read the request to turn it on yet.
         run.session.clock.sleep(guests.LAG_S)
     service.return_to_service(run, [name])
+    displaced = displaced_stayers(run, name)
     node.forget_round()
+    node.staying = frozenset(displaced)
     run.advance([name], NodeStep.DONE if node.modified else NodeStep.WAITING)

@@ -234,7 +234,9 @@ USES: tuple[Use, ...] = (
     )),
     Use("drain", "stop", "``pinned`` shuts a guest down, or restarts a VM", needs=(Need("VM.PowerMgmt", GUEST),)),
     Use("drain", "stop_ha", "such a guest is HA-managed", needs=(Need("Sys.Console", "/"),)),
-    Use("drain", "relax", "``relax_ha_rules`` disables a rule, also in an upgrade", needs=(Need("Sys.Console", "/"),)),
+    Use("drain", "relax", "``relax_ha_rules`` disables a rule, also in an upgrade, or failback is turned off", needs=(
+        Need("Sys.Console", "/"),
+    )),
     Use("remote_migrate", needs=_SIGHT),
     Use("drain_storage", needs=(
         SEE_ALL,

@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -131,6 +131,33 @@ def parse_groups_as_rules(rows: Iterable[Mapping[str, Any]], resources: Iterable
 def may_be_groups(rules: Iterable[HaRule]) -> bool:
     """Return whether rules are named as 9 shows groups. They are still groups if a resource names one."""
     return any(rule.id.startswith(FORMER_GROUP) for rule in rules)
+
+
+def bundles(rules: Iterable[HaRule]) -> dict[str, frozenset[str]]:
+    """Return for each resource of a positive resource affinity all that stay together with it, itself included."""
+    found: dict[str, frozenset[str]] = {}
+    for rule in rules:
+        if rule.active and rule.type == RESOURCES and rule.positive:
+            # The HA manager merges rules that share a resource.
+            merged = frozenset(rule.sids).union(*(found.get(sid, ()) for sid in rule.sids))
+            found |= dict.fromkeys(merged, merged)
+    return found
+
+
+def applied_rules(rules: Collection[HaRule]) -> Iterator[tuple[str, HaRule]]:
+    """Yield each resource with each of its rules. Partners inherit a node affinity rule, which the API omits."""
+    together = bundles(rules)
+    for rule in rules:
+        sids = set(rule.sids)
+        if rule.type == NODES:
+            sids.update(*(together.get(sid, ()) for sid in rule.sids))
+        for sid in sids:
+            yield sid, rule
+
+
+def rules_applied_to(sid: str, rules: Collection[HaRule]) -> tuple[HaRule, ...]:
+    """Return the rules of one resource, with those that it inherits."""
+    return tuple(rule for member, rule in applied_rules(rules) if member == sid)
 
 
 def fails_back(resource: HaResource | None, rules: Iterable[HaRule]) -> bool:

@@ -76,15 +76,10 @@ class Maintenance:
         return self.node_state in ("online", "maintenance") and not self.leaving and not self.arriving
 
     @property
-    def left(self) -> bool:
-        """Whether the node has left maintenance mode, and all its services are back."""
-        return self.calm and not self.to_return
-
-    @property
     def calm(self) -> bool:
         """Whether the node has left maintenance mode, and no service is moving to or from it.
 
-        Unlike :attr:`left`, this does not ask that all services are back: a rule may keep some away.
+        This does not ask that all services are back: a rule may keep some away.
         """
         moving = any(item.state in MOVING for item in self.services) or bool(self.arriving)
         return self.in_service and not moving

@@ -182,7 +182,22 @@ def nodes_barred_by_affinity(state: ClusterState, guest: Guest) -> set[str]:
     if not rules or state.ha is None:
         return set()
     online = [node.name for node in state.nodes if state.ha.node_state(node.name) == "online"]
-    return set(online) - allowed_nodes(rules, online, failback=state.fails_back(guest.sid))
+    failback = state.fails_back(guest.sid) or overlooks_nofailback(state, guest)
+    return set(online) - allowed_nodes(rules, online, failback=failback)
+
+
+def overlooks_nofailback(state: ClusterState, guest: Guest) -> bool:
+    """Return whether the guest's node judges its migration as if its HA group had failback (docs/proxmox-ve.md §7).
+
+    That ends when the last node has left 8.4, and the groups become rules.
+    """
+    is_in_group = any(rule.group for rule in state.rules_of(guest.sid))
+    return is_in_group and enforces_node_affinity(state, guest.node) and keeps_ha_groups(state)
+
+
+def keeps_ha_groups(state: ClusterState) -> bool:
+    """Return whether a node is too old for HA rules."""
+    return any(parse_version(facts.version) < (9,) for facts in state.node_facts if facts.version)
 
 
 def _settled_node(state: ClusterState, sid: str) -> str | None:

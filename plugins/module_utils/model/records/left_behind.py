@@ -86,11 +86,11 @@ def recorded_leftovers(records: Iterable[WorkRecord]) -> tuple[LeftBehind, ...]:
     return tuple(sorted(found))
 
 
-def failback_command(guest: Guest, rule: HaRule | None, *, on: bool) -> str:
-    """Return the command that turns HA failback on or off for a guest.
+def failback_command(guest: Guest, rule: HaRule | None) -> str:
+    """Return the command that turns HA failback on for a guest.
 
     Before 9.0, failback is a setting of the group.
     """
     if rule is not None and rule.group:
-        return f"ha-manager groupset {rule.id} --nofailback {int(not on)}"
-    return f"ha-manager set {guest.sid} --failback {int(on)}"
+        return f"ha-manager groupset {rule.id} --nofailback 0"
+    return f"ha-manager set {guest.sid} --failback 1"

@@ -21,7 +21,7 @@ from ..cluster.resources import Guest, Node
 from ..guests.guest_config import MIB
 from .guest_changes import GuestChanges
 
-FORMAT = 8
+FORMAT = 9
 """The newest format of records. Only those that need it are written in it: see :func:`format_of`.
 
 Records of format 1 are only in nested pools, and are removed without a last revision.
@@ -33,6 +33,7 @@ Format 5 adds what was changed about guests, and upgrades with ``pinned=auto``.
 Format 6 adds what the start of a guest waits for: its storage servers, and its guest agent.
 Format 7 adds the guests that HA ignores during an upgrade of release 1.6.0, and the options changed about them.
 Format 8 adds failback that is turned off, and HA's balancer that is paused.
+Format 9 lets drains and recoveries borrow these too. An older release would not give them back.
 """
 PARENT_POOL = "pve-mobility"
 MAX_UNPACKED_BYTES = 2_000_000
@@ -405,7 +406,7 @@ def format_of(record: WorkRecord) -> int:
     ``pinned=auto`` for a damaged record. They can do without ``memory_mib``.
     """
     if any(flag.kind in (FAILBACK_OFF, BALANCER_OFF) for flag in record.flags):
-        return 8
+        return 9 if record.kind in ("drain", "recovery") else 8
     if record.kind == "upgrade" and any(flag.kind in (FROM_HA, BOOT_OPTIONS) for flag in record.flags):
         return 7
     choices = record.data.get("choices")

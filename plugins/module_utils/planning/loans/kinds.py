@@ -15,7 +15,7 @@ from ...common.quantity import format_short_list
 from ...model.cluster.condition import Condition
 from ...model.cluster.datacenter import format_property
 from ...model.cluster.resources import Guest
-from ...model.ha.ha_config import HaRule, fails_back
+from ...model.ha.ha_config import HaRule, allowed_nodes, fails_back
 from ...model.ha.timing import HA_ACTS_S
 from ...model.records.left_behind import failback_command
 from ...model.records.record import (
@@ -127,8 +127,10 @@ class HaState(LoanKind):
         if objection := _not_at_rest(guest, now):
             return objection
         failback = fails_back(now.resources[guest.sid], now.rules_of(guest))
-        if node := now.kept_data_at_risk(guest, failback=failback):
-            return _keeps_data(node)
+        for node in now.kept_elsewhere(guest):
+            # A strict rule moves the guest even without failback.
+            if allowed_nodes(now.rules_of(guest), (guest.node, node), failback=failback) == {node}:
+                return _keeps_data(node)
         state = now.ha_nodes[guest.node]
         if state.requested:
             why = f"{guest.node} is in maintenance mode, where HA would migrate it"
@@ -217,6 +219,9 @@ class Balancer(LoanKind):
         return not parse_bool(now.crs.get(loan.subject))
 
     def objection(self, loan: Loan, now: Surroundings) -> Objection | None:
+        for guest in now.seen.guests:
+            if guest.managed and (keeping := now.kept_elsewhere(guest)):
+                return _keeps_data(keeping[0])
         exposed = [name for name in sorted(now.out_of_service) if not now.ha_nodes[name].requested]
         return _unproven(exposed[0]) if exposed else None
 
@@ -232,8 +237,9 @@ class Rule(LoanKind):
 
     def objection(self, loan: Loan, now: Surroundings) -> Objection | None:
         rule = next(rule for rule in now.rules if rule.id == loan.subject)
-        for guest in filter(None, map(now.guest, rule.sids)):
-            for node in sorted(now.nodes_keeping_data(guest.vmid) - {guest.node}):
+        members = sorted(member for sid in rule.sids for member in now.bundle_of(sid))
+        for guest in filter(None, map(now.guest, members)):
+            for node in now.kept_elsewhere(guest):
                 if rule.prefers(node, guest.node):
                     return _keeps_data(node)
         keeps_apart = rule.type == "resource-affinity" and not rule.positive
@@ -277,11 +283,15 @@ class Failback(LoanKind):
         if guest.hastate == "error":
             # HA accepts no change of such a resource but the state "disabled".
             return Objection(f"{guest.label} is in the HA state error", "you have disabled and repaired it")
-        if node := now.kept_data_at_risk(guest, failback=True):
-            return _keeps_data(node)
+        if keeping := now.kept_elsewhere(guest):
+            return _keeps_data(keeping[0])
         targets = now.failback_targets(guest)
         if unfit := sorted(targets & now.out_of_service):
             return _unproven(unfit[0])
+        home = now.drained_from.get(guest.vmid, guest.node)
+        if loan.work == "drain" and home != guest.node:
+            # HA does not count a node that is off or in maintenance mode, but would as soon as it is back.
+            targets = frozenset([home])
         if targets and not now.is_ending:
             # Our own migration is checked, and is not repeated for ever if it fails.
             return Objection(f"{guest.label} has yet to return to {min(targets)}", "it is back")
@@ -290,11 +300,11 @@ class Failback(LoanKind):
     def advice(self, loans: Sequence[Loan], now: Surroundings) -> dict[str, str]:
         pairs = _guests_of(loans, now)
         labels = format_short_list([guest.label for _loan, guest in pairs])
-        commands = dict.fromkeys(failback_command(guest, group_of(loan, now), on=True) for loan, guest in pairs)
+        commands = dict.fromkeys(failback_command(guest, group_of(loan, now)) for loan, guest in pairs)
         return {f"the failback of {labels} is off": "; ".join(commands)} if pairs else {}
 
     def setting_of(self, loan: Loan, now: Surroundings) -> str:
-        return loan.detail if group_of(loan, now) else loan.subject
+        return loan.detail if group_of(loan, now) else min(now.bundle_of(loan.subject))
 
 
 class HeldJob(LoanKind):

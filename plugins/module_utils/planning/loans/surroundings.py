@@ -9,8 +9,9 @@ from dataclasses import dataclass, field
 from functools import cached_property
 
 from ...common.errors import Invalid
+from ...common.grouped import group_by_key
 from ...model.cluster.resources import Guest, Resources
-from ...model.ha.ha_config import HaResource, HaRule, allowed_nodes
+from ...model.ha.ha_config import RESOURCES, HaResource, HaRule, allowed_nodes, applied_rules, bundles, fails_back
 from ...model.ha.maintenance import Maintenance
 from ...model.records import recovery
 from ...model.records.record import WorkRecord, cordoned_nodes
@@ -59,33 +60,72 @@ class Surroundings:
         """The members of the cluster that recorded work keeps guests away from."""
         return frozenset(filter(self.seen.node, cordoned_nodes(self.records))) - self.released
 
+    @cached_property
+    def _rules(self) -> dict[str, list[HaRule]]:
+        return group_by_key(applied_rules(self.rules))
+
+    @cached_property
+    def _bundles(self) -> dict[str, frozenset[str]]:
+        return bundles(self.rules)
+
+    @cached_property
+    def drained_from(self) -> dict[int, str]:
+        """The node to which a drain has to bring each guest back, by VMID."""
+        return {debt.vmid: debt.node for record in self.records if record.kind == "drain" for debt in record.away}
+
     def rules_of(self, guest: Guest) -> list[HaRule]:
-        return [rule for rule in self.rules if guest.sid in rule.sids]
+        return self._rules.get(guest.sid, [])
+
+    def bundle_of(self, sid: str) -> frozenset[str]:
+        """Return a resource with those that HA keeps together with it."""
+        return self._bundles.get(sid, frozenset([sid]))
+
+    @cached_property
+    def _kept(self) -> dict[int | None, list[str]]:
+        """The nodes on which recoveries keep data, by VMID. Those of records that cannot be read are under None."""
+        found: list[tuple[int | None, str]] = []
+        for record in (record for record in self.records if record.kind == recovery.KIND):
+            try:
+                found += [(copy.vmid, copy.node) for copy in recovery.unsaved_copies(record)]
+            except Invalid:
+                found.append((None, record.subject))
+            if record.problem:
+                found.append((None, record.subject))
+        return group_by_key(found)
 
     def nodes_keeping_data(self, vmid: int) -> set[str]:
         """Return the nodes on which a recovery keeps data of the guest. A record that cannot be read may say so."""
-        found = set()
-        for record in (record for record in self.records if record.kind == recovery.KIND):
-            try:
-                found |= {copy.node for copy in recovery.unsaved_copies(record) if copy.vmid == vmid}
-            except Invalid:
-                found.add(record.subject)
-            if record.problem:
-                found.add(record.subject)
-        return found
+        return {*self._kept.get(vmid, ()), *self._kept.get(None, ())}
 
-    def kept_data_at_risk(self, guest: Guest, *, failback: bool) -> str:
-        """Return a node to which HA would migrate the guest, over data that a recovery keeps; empty if there is none.
+    def kept_elsewhere(self, guest: Guest) -> list[str]:
+        """Return the nodes on which the guest's migration would overwrite kept data. It runs even a disabled job."""
+        return sorted(self.nodes_keeping_data(guest.vmid) - {guest.node})
 
-        Such a migration runs even a disabled replication job.
-        """
-        for node in sorted(self.nodes_keeping_data(guest.vmid) - {guest.node}):
-            if allowed_nodes(self.rules_of(guest), (guest.node, node), failback=failback) == {node}:
-                return node
-        return ""
+    def preferred_nodes(self, guest: Guest) -> frozenset[str]:
+        """Return the nodes on which HA wants a guest with failback, once those that work holds are in service."""
+        usable = {node.name for node in self.seen.nodes if node.name in self.online and not node.maintenance}
+        nodes = {*usable, *self.out_of_service, *self.released, guest.node}
+        return allowed_nodes(self.rules_of(guest), nodes, failback=True) - self._nodes_of_rivals(guest)
+
+    def _nodes_of_rivals(self, guest: Guest) -> set[str]:
+        """Return the other nodes on which a guest runs that has to stay apart from this one, or from its partners."""
+        bundle = self.bundle_of(guest.sid)
+        rules = [rule for sid in bundle for rule in self._rules.get(sid, ()) if rule.active and rule.type == RESOURCES]
+        sids = {sid for rule in rules if not rule.positive for sid in rule.sids} - bundle
+        return {rival.node for rival in map(self.guest, sids) if rival and rival.running} - {guest.node}
 
     def failback_targets(self, guest: Guest) -> frozenset[str]:
         """Return the nodes to which failback would take a running guest; none if it would stay."""
-        usable = {node.name for node in self.seen.nodes if node.name in self.online and not node.maintenance}
-        preferred = allowed_nodes(self.rules_of(guest), {*usable, *self.out_of_service, guest.node}, failback=True)
+        preferred = self.preferred_nodes(guest)
         return frozenset() if guest.node in preferred or not guest.running else preferred
+
+    def returning_to(self, node: str) -> list[Guest]:
+        """Return the guests that HA migrates to a released node when its maintenance mode ends."""
+        found = []
+        for guest in filter(None, map(self.guest, sorted(self.resources))):
+            if not (guest.running and guest.managed and fails_back(self.resources[guest.sid], self.rules_of(guest))):
+                continue
+            was_sent_away = guest.sid in self.ha_nodes[node].to_return
+            if node in (self.preferred_nodes(guest) if was_sent_away else self.failback_targets(guest)):
+                found.append(guest)
+        return found

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from ...checks.placement import STRICT
 from ...model.cluster.resources import Guest
 from ...model.guests.placement import APART
-from ...model.ha.ha_config import HaRule, allowed_nodes
+from ...model.ha.ha_config import NODES, HaRule, allowed_nodes, bundles
 from ...model.state import ClusterState
 from .options import Options
 
@@ -44,21 +44,16 @@ class Affinity:
         together: dict[int, set[int]] = {}
         apart: dict[int, set[int]] = {}
         places: dict[int, list[HaRule]] = {}
-        for rule in state.ha_rules:
-            if not rule.active:
-                continue
-            vmids = {managed[sid] for sid in rule.sids if sid in managed}
-            if rule.type == "node-affinity":
-                for vmid in vmids:
+        for sid, bundle in bundles(state.ha_rules).items():
+            if sid in managed:
+                together[managed[sid]] = {managed[member] for member in bundle if member in managed}
+        for sid, vmid in managed.items():
+            for rule in state.rules_of(sid):
+                if rule.active and rule.type == NODES:
                     places.setdefault(vmid, []).append(rule)
-            elif rule.positive:
-                # The HA manager merges rules that share a resource.
-                merged = vmids.union(*(together.get(vmid, ()) for vmid in vmids))
-                for vmid in merged:
-                    together[vmid] = merged
-            else:
-                for vmid in vmids:
-                    apart.setdefault(vmid, set()).update(vmids - {vmid})
+                elif rule.active and not rule.positive:
+                    rivals = {managed[other] for other in rule.sids if other in managed}
+                    apart.setdefault(vmid, set()).update(rivals - {vmid})
         if options is not None and STRICT.id not in options.accept:
             for placement_rule in options.placement.rules:
                 if placement_rule.strict and placement_rule.keep == APART:
@@ -75,9 +70,12 @@ class Affinity:
         """Return all guests that move together with this one."""
         return self.together.get(vmid, (vmid,))
 
-    def stable_nodes(self, vmid: int, nodes: Iterable[str]) -> frozenset[str]:
-        """Return those of ``nodes`` on which the HA manager would leave the guest."""
-        return allowed_nodes(self.places.get(vmid, ()), nodes, failback=vmid in self.failback)
+    def stable_nodes(self, vmid: int, nodes: Iterable[str], *, is_steered: bool = False) -> frozenset[str]:
+        """Return those of ``nodes`` on which the HA manager would leave the guest.
+
+        :param is_steered: whether its failback is turned off.
+        """
+        return allowed_nodes(self.places.get(vmid, ()), nodes, failback=vmid in self.failback and not is_steered)
 
     def priority(self, vmid: int, node: str) -> int:
         """Return the priority that rules give a node for a guest; -1 if no rule names the node."""

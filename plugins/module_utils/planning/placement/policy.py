@@ -64,7 +64,7 @@ class Policy:
     :ivar upgrading: whether an upgrade shuts down the guests that stay, after the drain.
     :ivar plain_reboot: whether the nodes that are emptied get an ordinary reboot: for no major release, and without the
         user's own hook. With :attr:`stops_late`, they then shut down the guests that stay by themselves.
-    :ivar steers: whether the work may borrow failback and HA's balancer, as ``rolling_upgrade`` does.
+    :ivar steers: whether the work may borrow failback. An upgrade then borrows HA's balancer too.
     """
 
     judge: Options = field(default_factory=Options)

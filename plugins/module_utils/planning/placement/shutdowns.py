@@ -46,7 +46,7 @@ def judge_shutdowns(
         guest, found = state.guest(stay.guest), []
         if stay.guest in off and guest is not None and guest.running and guest.node == stay.node:
             found = judge_shutdown(_shutdown_of_stayer(state, policy, guest, off))
-            if policy.steers:
+            if policy.steers and policy.upgrading:
                 # The upgrade turns ha-rebalance-on-start off meanwhile.
                 found = [item for item in found if item.id != REBALANCE.id]
         findings += found

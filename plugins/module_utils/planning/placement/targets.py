@@ -19,6 +19,7 @@ from ...model.cluster.condition import Condition
 from ...model.cluster.resources import Guest, Node
 from ...model.guests.placement import Placement
 from ...model.moves.move import Mode, MoveFacts
+from ...model.moves.predicted_precondition import overlooks_nofailback
 from ...model.software.release import Version
 from ...model.state import ClusterState
 from ...model.verdicts.local_networks import LocalNetworks
@@ -84,6 +85,8 @@ class TargetSearch:
     freed: dict[str, tuple[int, ...]] = field(default_factory=dict)
     """The guests that leave each node to make room. Guests that are placed there afterwards wait for them."""
     means: dict[int, Means] = field(default_factory=dict)
+    off_preference: frozenset[int] = frozenset()
+    """The guests that only find a target among the nodes that their HA rule does not prefer."""
     """What may be done to each guest that cannot leave as it is."""
     lacks_room: bool = False
     """Whether a guest has had to do without a way because its targets were full."""
@@ -287,6 +290,8 @@ class TargetSearch:
             if hindrance is not None and hindrance.room:
                 hindrance = self._place_by_making_room(unit, hindrance)
                 self.lacks_room |= hindrance is not None
+            if hindrance is not None and means is not Means.RESTART and self._place_off_preference(unit):
+                hindrance = None
             if hindrance is None:
                 break
             if hindrance.room:
@@ -294,6 +299,20 @@ class TargetSearch:
             else:
                 hindrance.shortage = shortage
         return hindrance
+
+    def _place_off_preference(self, unit: tuple[Guest, ...]) -> bool:
+        """Place the guests on a node where HA only leaves them without failback. Return whether that has worked."""
+        vmids = {guest.vmid for guest in unit}
+        has_preference = any(vmid in self.affinity.places and vmid in self.affinity.failback for vmid in vmids)
+        # A container restarts anyway.
+        has_vm = any(guest.type == "qemu" and guest.running for guest in unit)
+        if not (has_preference and has_vm and self._may_steer(unit)) or vmids <= self.off_preference:
+            return False
+        self.off_preference |= vmids
+        if self._place_on_best_node(unit) is None:
+            return True
+        self.off_preference -= vmids
+        return False
 
     def _allowed_means(self, unit: tuple[Guest, ...]) -> list[Means]:
         """Return the means to try, the mildest first."""
@@ -422,10 +441,10 @@ class TargetSearch:
         return (choices, has_no_rules, not goes_home, -memory, unit[0].vmid)
 
     def _how_to_move(self, unit: tuple[Guest, ...]) -> How:
-        """Choose maintenance mode if HA would bring the guest back from every other node."""
+        """Choose maintenance mode if HA would take the guest off its target again. :meth:`steer` may change that."""
         everywhere = self.staying.union(self.sources)
         returns = any(self.affinity.stable_nodes(guest.vmid, everywhere).issubset(self.sources) for guest in unit)
-        return How.MAINTENANCE if returns else How.REQUEST
+        return How.MAINTENANCE if returns or unit[0].vmid in self.off_preference else How.REQUEST
 
     def candidates(self, unit: tuple[Guest, ...], how: How, why: TargetRefusals) -> list[Node]:
         """Return the nodes that rules and versions allow, best first, and note the others in ``why``."""
@@ -433,7 +452,8 @@ class TargetSearch:
 
     def _allowed(self, unit: tuple[Guest, ...], how: How, why: TargetRefusals) -> list[Node]:
         nodes = self.staying if how is How.MAINTENANCE else self.staying.union(self.sources)
-        allowed = nodes.intersection(*(self.affinity.stable_nodes(guest.vmid, nodes) for guest in unit))
+        stable_nodes = partial(self.affinity.stable_nodes, is_steered=unit[0].vmid in self.off_preference)
+        allowed = nodes.intersection(*(stable_nodes(guest.vmid, nodes) for guest in unit))
         level = max(self.levels[guest.node] for guest in unit)
         apart = any(guest.vmid in self.affinity.apart for guest in unit)
         found = []
@@ -618,7 +638,9 @@ class TargetSearch:
                 return
 
     def _may_steer(self, unit: tuple[Guest, ...]) -> bool:
-        return self.policy.steers and any(map(is_running, unit))
+        if not self.policy.steers or any(overlooks_nofailback(self.state, guest) for guest in unit):
+            return False
+        return any(map(is_running, unit))
 
     def has_choice(self, unit: tuple[Guest, ...]) -> bool:
         """Return whether the plan decides if these guests leave, and where they go."""
@@ -629,13 +651,17 @@ class TargetSearch:
     def steer(self) -> None:
         """Let guests with a preferred node migrate on request where maintenance mode cannot take them.
 
-        That is so if an HA-managed guest stays, which it would migrate too, or if HA might choose an unfit target.
+        That is so if an HA-managed guest runs on until the reboot, which it would migrate too. It is also so if HA
+        might choose an unfit target, or would only bring one of two partners back.
         """
-        keeps_ha_guest = any(is_running(item.guest) and self.state.managed(item.guest) for item in self.held.values())
+        running = (item.guest for item in self.held.values() if is_running(item.guest))
+        keeps_ha_guest = self.policy.upgrading and any(map(self.state.managed, running))
         left_to_ha = (item.guest.vmid for item in self.placed.values() if item.how is How.MAINTENANCE)
         for unit in filter(self._may_steer, dict.fromkeys(map(self._unit, sorted(left_to_ha)))):
             items = [self.undo_placement(guest.vmid) for guest in unit if guest.vmid in self.placed]
-            if keeps_ha_guest or not self._may_ha_choose(unit, [], TargetRefusals(unit)):
+            vmids = {guest.vmid for guest in unit if self.state.managed(guest)}
+            suits_mode = vmids <= self.affinity.failback and vmids.isdisjoint(self.off_preference)
+            if keeps_ha_guest or not suits_mode or not self._may_ha_choose(unit, [], TargetRefusals(unit)):
                 items = [replace(item, steered=True, how=How.ALONG if item.along else How.REQUEST) for item in items]
             self._commit_placement(items, ())
 

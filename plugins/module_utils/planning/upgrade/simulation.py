@@ -43,6 +43,7 @@ from ..placement.targets import TargetSearch
 from .detours import DetourSearch
 from .homing import returns_breaking_rules
 from .policy import AUTO, Homing, UpgradePolicy
+from .reach import waiting_for_last_node
 from .renewal import RenewalTargetSearch, nodes_with_older_qemu, renewal_policy
 from .returns import ReturnOrder
 from .rounds import NO_ROOM, RoundRules
@@ -64,6 +65,8 @@ class UpgradeSimulation:
     known: dict[str, Version]
     goal: Version
     safe: set[str] = field(default_factory=set)
+    deferred: set[int] = field(default_factory=set, init=False)
+    """The guests whose return waits for the last node."""
     affinity: Affinity = field(init=False)
     rates: Rates = field(init=False)
     moves: list[Move] = field(default_factory=list)
@@ -398,7 +401,10 @@ class UpgradeSimulation:
         if self.policy.homing is Homing.EACH:
             wanted = {vmid for vmid in moved if self.homes[vmid] in self.safe}
             wanted |= {vmid for vmid, home in self.homes.items() if home in nodes}
-            self.go_home_within_rules({vmid: self.homes[vmid] for vmid in wanted})
+            homes = {vmid: self.homes[vmid] for vmid in wanted | self.deferred}
+            is_last = all(node.name in self.safe for node in self.state.nodes)
+            self.deferred = set() if is_last else waiting_for_last_node(self.state, homes)
+            self.go_home_within_rules({vmid: home for vmid, home in homes.items() if vmid not in self.deferred})
         if apart := targets_to_separate(self.state, self.policy, self.known, self.homes):
             self.go_home(apart)
 

@@ -1,0 +1,208 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Gives back the settings of a drain after which HA migrates guests. These migrations are ours, so they are checked.
+
+A guest that HA must not migrate by itself loses its failback first, and then returns like any other.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field, replace
+from functools import partial
+from typing import Any
+
+from ...api.errors import Blocked, MobilityError, TaskFailed, TimedOut
+from ...common.quantity import format_short_list
+from ...model.cluster.resources import Guest
+from ...model.ha.manager import MOVING
+from ...model.records.record import FAILBACK_OFF, MAINTENANCE_MODE, merge_recorded_guests
+from ...model.state import ClusterState
+from ...planning.guest_actions import guest_rows
+from ...planning.ha_returns import objection_to_balancing, objections_to_returns
+from ...planning.loans.kinds import KINDS
+from ...planning.loans.loan import Loan, loans_of_kind
+from ...work.engine import wait
+from ...work.report import Report
+from ..executor import maintenance
+from ..guest.debts import debts_for_departures
+from ..loans.failback import borrow_failback, failback_loans, may_borrow_failback
+from ..loans.give_back import give_back
+from ..loans.lender import Lender
+from ..loans.surroundings import read_surroundings, with_ha_config
+from ..locate import find_node, read_resources
+from ..node.host import Host
+from .maintenance_mode import is_worth_waiting_for, with_switch
+from .prepare import planning_snapshots, resolve_guests
+from .record import DrainRecord
+from .request import DrainRequest, ModeOptions
+
+_POLL = 5.0
+
+
+@dataclass(slots=True)
+class WayBack:
+    """The end of a drain's maintenance mode.
+
+    :ivar switch: the result of the switch, also of one that has failed; empty if there was none.
+    :ivar returning: the guests that HA would bring back.
+    """
+
+    work: DrainRecord
+    request: DrainRequest
+    report: Report
+    check: bool
+    switch: dict[str, Any] = field(default_factory=dict)
+    returning: Sequence[Guest] = ()
+
+    def end_maintenance(self, start_guests: Callable[[], object], *, gives_up: bool = False) -> None:
+        """End the mode if the role has asked for that, and follow the guests that HA brings back.
+
+        :param start_guests: starts the guests that stayed. It is called while the others are on their way.
+        :param gives_up: whether the mode of a node that is offline stays on, without a wait for the node.
+        :raises Blocked: HA would make a migration that must not happen, and cannot be kept from it.
+        """
+        work, mode = self.work, self.request.mode
+        loan = Loan(MAINTENANCE_MODE, work.subject)
+        if mode is None or not (mode.wanted or loan.flag in work.record.flags) or not work.released:
+            return
+        if not is_worth_waiting_for(work.subject, read_resources(work.session).nodes, self.report, gives_up=gives_up):
+            return
+        if not self.check:
+            self._await_node(mode)
+        now = replace(read_surroundings(work.records, [loan]), released=frozenset(work.released))
+        if not KINDS[MAINTENANCE_MODE].is_in_force(loan, now):
+            return
+        now = with_ha_config(work.session, now)
+        self.returning = [guest for guest in now.returning_to(work.subject) if guest.hastate not in MOVING]
+        wish = maintenance.MaintenanceRequest(work.subject, active=False, timeout=mode.timeout, asked_before=True)
+        host = mode.shell(work.session, work.subject)
+        foreseen = maintenance.run(work.session, wish, host, check=True)
+        held = self._hold_objected() if foreseen["changed"] else set()
+        if self.check:
+            self.switch, work.leaves_maintenance = foreseen, True
+            for guest in self.returning:
+                if guest.sid not in held:
+                    self.report.say(f"  {guest.label}  will be migrated back by HA")
+            return
+        switch = partial(self._switch_off, replace(wish, staying_away=frozenset(held)), host, start_guests)
+        lender = Lender(work.records, work.require_lease, self.report, end_maintenance=switch)
+        give_back(lender, [loan], released=work.released)
+
+    def added_to(self, result: dict[str, Any]) -> dict[str, Any]:
+        """Return the result of the return, with what the switch has done."""
+        if not self.switch:
+            return result
+        node = self.work.subject
+        actions = {guest.vmid: ("live" if guest.type == "qemu" else "restart", node) for guest in self.returning}
+        actions = {vmid: action for vmid, action in actions.items() if vmid not in self.request.policy.exclude}
+        result = result | {"node": node, "guests": guest_rows(self.returning, actions)}
+        return with_switch(result, self.switch, self.report, returning=True)
+
+    def failback_to_keep(self) -> dict[Loan, str]:
+        """Return the loans of failback that an abandoned drain must not give back, each with the reason."""
+        work = self.work
+        loans = loans_of_kind(work.record, FAILBACK_OFF)
+        if not loans:
+            return {}
+        now = replace(read_surroundings(work.records, loans), released=frozenset([work.subject]))
+        if now.seen.node(work.subject) is None:
+            return {}
+        guests = {loan: guest for loan in loans if (guest := now.guest(loan.subject))}
+        away = [guest for guest in guests.values() if guest.running and guest.node != work.subject]
+        drawn_back = [guest for guest in away if work.subject in now.preferred_nodes(guest)]
+        objections = self._objections(self._read_state(drawn_back), drawn_back)
+        setting_of = partial(KINDS[FAILBACK_OFF].setting_of, now=now)
+        reasons = {}
+        for loan, guest in guests.items():
+            if why := objections.get(guest.vmid):
+                reasons[setting_of(loan)] = f"HA must not migrate {guest.label} back to {work.subject} now: {why}."
+        return {loan: reasons[setting_of(loan)] for loan in loans if setting_of(loan) in reasons}
+
+    def _await_node(self, mode: ModeOptions) -> None:
+        """Wait for a node that reboots. It cannot be checked before."""
+        session, name = self.work.session, self.work.subject
+        until = session.clock.monotonic() + mode.timeout if mode.timeout else None
+        if not wait(lambda: find_node(read_resources(session), name).online, session.clock, until, _POLL, name):
+            raise TimedOut(
+                f"{name} is not online after {mode.timeout:g} s, so it stays in maintenance mode. Run this again when"
+                " it is back."
+            )
+
+    def _read_state(self, guests: Sequence[Guest]) -> ClusterState:
+        work = self.work
+        vmids = {guest.vmid for guest in guests} | work.record.homes.keys()
+        state = next(planning_snapshots(work, lambda guest: guest.vmid in vmids or guest.node == work.subject))
+        return replace(state, guests=work.as_started(state.guests))
+
+    def _objections(self, state: ClusterState, guests: Sequence[Guest]) -> dict[int, str]:
+        if not guests:
+            return {}
+        work, move = self.work, self.request.move
+        self.request = resolve_guests(work.session, self.request)
+        policy = self.request.policy.with_debts(work.record.homes, work.record.changes)
+        options = {
+            "max_pause": move.max_pause,
+            "with_conntrack_state": move.conntrack_if_supported or move.with_conntrack_state,
+        }
+        return objections_to_returns(state, work.subject, guests, policy, [name for name in options if options[name]])
+
+    def _hold_objected(self) -> set[str]:
+        """Borrow the failback of the guests that HA must not bring back by itself, and return their resource IDs."""
+        work, node = self.work, self.work.subject
+        state = self._read_state(self.returning)
+        if fault := objection_to_balancing(state, node, self.request.policy.judge.accept):
+            raise Blocked(f"{node} stays in maintenance mode, because HA's balancer would use it: {fault}.")
+        objections = self._objections(state, self.returning)
+        objected = [guest for guest in self.returning if guest.vmid in objections]
+        if not objected:
+            return set()
+        may_borrow = may_borrow_failback(work.session)
+        loans = failback_loans(work.session, [guest.sid for guest in objected]) if may_borrow else []
+        held = {loan.subject for loan in loans}
+        for guest in objected:
+            if guest.sid not in held:
+                other_way = "" if may_borrow else ", or give the token the feature ha, so that it can turn failback off"
+                raise Blocked(
+                    f"{node} stays in maintenance mode, because HA would migrate {guest.label} back:"
+                    f" {objections[guest.vmid]}. Change that{other_way}."
+                )
+            self.report.say(f"  {guest.label}  is not left to HA: its failback is off until it has returned")
+        if not self.check:
+            homes = {guest.vmid: node for guest in self.returning if guest.sid in held}
+            lease = work.require_lease()
+            debts = debts_for_departures(work.records, lease.record, homes, state.config)
+            lease.save(away=merge_recorded_guests(lease.record.away, debts))
+            borrow_failback(Lender(work.records, work.require_lease, self.report), loans)
+        return held
+
+    def _switch_off(
+        self,
+        wish: maintenance.MaintenanceRequest,
+        host: Host | None,
+        start_guests: Callable[[], object],
+        _nodes: Sequence[str],
+    ) -> None:
+        """Make the switch, and require the health checks of the guests that HA has brought back."""
+        work, session = self.work, self.work.session
+        by_ha = [guest for guest in self.returning if guest.sid not in wish.staying_away]
+        proven = work.proofs.provable(by_ha)
+        failing = work.proofs.find_failing_before_work(session, proven, check=False) if proven else []
+        if work.found is not None:
+            work.require_lease()
+        meanwhile = maintenance.once_in_service(session, wish.node, start_guests if by_ha else tuple)
+        with session.while_waiting(work.keep_alive):
+            try:
+                with session.while_waiting(meanwhile):
+                    self.switch = maintenance.run(session, wish, host, report=self.report)
+            except MobilityError as error:
+                self.switch = {"switched": False} | error.details
+                error.details |= {"moves": [], "casualties": []}
+                raise
+            back = {row["vmid"] for row in self.switch["moves"] if row["state"] == "moved"}
+            due = [replace(guest, node=wish.node) for guest in proven if guest.vmid in back and guest not in failing]
+            if due and (failed := work.proofs.read(session, due, patient=True)):
+                labels = format_short_list([guest.label for guest in failed])
+                raise TaskFailed(
+                    f"The health check (proof) of {labels} fails on {wish.node}. Fix that, and run this again."
+                )

@@ -1,0 +1,66 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Takes a node out of service for the role ``drain_node``: the guests first, and maintenance mode second.
+
+What HA was asked to migrate stays where it was sent, and what it migrates for the mode comes back.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+
+from ...api.errors import MobilityError
+from ...api.session import Session
+from ...planning.placement.policy import Pinned
+from ...work.report import Report
+from ..executor import maintenance
+from ..node.host import Host
+from . import drain
+from .maintenance_mode import with_switch
+from .request import DrainRequest, ModeOptions
+
+
+def leave_service(session: Session, request: DrainRequest, report: Report, *, check: bool) -> dict[str, Any]:
+    """Drain the node, turn maintenance mode on if the role wants that, and return the result of both."""
+    mode = request.mode
+    if mode is None or not _uses_mode(session, request, mode):
+        return drain.run(session, request, report, check=check)
+    wish = maintenance.MaintenanceRequest(request.node, active=True, timeout=mode.timeout)
+    host = mode.shell(session, request.node)
+    foreseen = maintenance.run(session, wish, host, check=True)
+    result = drain.run(session, replace(request, maintenance=True), report, check=check)
+    if check:
+        return result | {"changed": result["changed"] or foreseen["changed"]}
+    try:
+        switch = maintenance.run(session, wish, host, report=report)
+    except MobilityError as error:
+        # After a switch that has worked, the guests would migrate once more, and a live migration has just killed one.
+        if not error.details.get("switched"):
+            error.message += _switch_off(session, wish, host, report)
+        error.details |= with_switch(result, {"switched": False} | error.details, report, returning=False)
+        raise
+    return with_switch(result, switch, report, returning=False)
+
+
+def _uses_mode(session: Session, request: DrainRequest, mode: ModeOptions) -> bool:
+    """Return what the user wants, or else whether ``pinned=auto`` needs the mode to empty the node."""
+    if mode.wanted is not None:
+        return mode.wanted
+    if request.policy.pinned is not Pinned.AUTO or not request.require_empty:
+        return False
+    try:
+        trial = drain.run(session, request, check=True)
+    except MobilityError as refusal:
+        # The drain itself reports a refusal that the mode does not lift.
+        trial = refusal.details
+    return bool(trial.get("maintenance"))
+
+
+def _switch_off(session: Session, wish: maintenance.MaintenanceRequest, host: Host | None, report: Report) -> str:
+    """Take a failed switch back, and return what to add to its message."""
+    try:
+        switch = maintenance.run(session, maintenance.MaintenanceRequest(wish.node, active=False), host, report=report)
+    except MobilityError as error:
+        return f" Maintenance mode could not be switched off again: {error.message}"
+    return " Maintenance mode was switched off again." if switch["changed"] else ""

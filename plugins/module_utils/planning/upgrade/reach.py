@@ -1,0 +1,55 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Finds the guests whose home is only out of reach for now, so that an upgrade does not give their return up."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+
+from ...checks import ha, nodes, storage
+from ...model.moves.predicted_precondition import nodes_barred_by_affinity, overlooks_nofailback
+from ...model.state import ClusterState
+from ..placement.moves import MoveBuilder
+from ..placement.plan import Plan, Stay
+from ..placement.policy import Policy
+
+_PASSING = frozenset(
+    kind.id
+    for kind in (
+        nodes.OFFLINE,
+        nodes.SOURCE_OFFLINE,
+        nodes.STOPPING,
+        nodes.CORDONED,
+        ha.NODE_STATE,
+        ha.NO_QUORUM,
+        ha.RECOVERING,
+        ha.BUSY,
+        storage.INACTIVE,
+    )
+)
+
+
+def with_passing_obstacles(plan: Plan, state: ClusterState, homes: Mapping[int, str], policy: Policy) -> Plan:
+    """Return a plan of returns in which each guest that stays away has those of its findings that will pass."""
+    builder = MoveBuilder(state, policy.judge)
+    stays = []
+    for stay in plan.stays:
+        guest, home = state.guest(stay.guest), state.node(homes.get(stay.guest, ""))
+        blocking = builder.judge(builder.move(guest, home)).blocking if guest and home else ()
+        stays.append(replace(stay, findings=tuple(found.id for found in blocking if found.id in _PASSING)))
+    return replace(plan, stays=tuple(stays))
+
+
+def out_of_reach(plan: Plan) -> list[Stay]:
+    """Return the guests of such a plan that can return later."""
+    return [stay for stay in plan.stays if _PASSING.intersection(stay.findings)]
+
+
+def waiting_for_last_node(state: ClusterState, homes: Mapping[int, str]) -> set[int]:
+    """Return the guests whose way home Proxmox VE bars until the HA groups have become rules."""
+    found = set()
+    for guest in filter(None, map(state.guest, homes)):
+        if overlooks_nofailback(state, guest) and homes[guest.vmid] in nodes_barred_by_affinity(state, guest):
+            found.add(guest.vmid)
+    return found

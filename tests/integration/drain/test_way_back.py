@@ -1,0 +1,186 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A drain borrows failback instead of a shutdown, and checks what HA migrates when the node is back in service."""
+
+from unittest import mock
+
+import pytest
+
+from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.request import ModeOptions
+from pve_lab.pve.storage import Storages
+from tests.helpers.by_token import sh, succeeds, task
+from tests.helpers.client import Lab
+from tests.helpers.ha_rules import PARTNERS, places, prefers, tasks, without_failback
+from tests.helpers.recovery_case import STORAGES
+from tests.helpers.wire import scratch
+
+WITHOUT_HA = ("drain", "maintenance", "stop")
+CONTAINER = {"type": "ct"}
+ONE_REPLICA = {"disk": "tank:1G", "replicate": ["pve3"]}
+
+
+@pytest.fixture(autouse=True)
+def _own_folder():
+    with scratch():
+        yield
+
+
+def start(guests, rules=None, release=9.3, **more):
+    sids = [f"{guest.get('type', 'vm')}:{vmid}" for vmid, guest in guests.items() if guest.get("ha", True)]
+    lab = Lab.from_dict(
+        {
+            "node_defaults": {"release": release},
+            "nodes": ["pve1", "pve2", "pve3"],
+            "storages": STORAGES,
+            "guest_defaults": {"node": "pve1", "disk": "nas:1G", "ha": True},
+            "guests": guests,
+            "ha": {"master": "pve3", "rules": rules or {"home": prefers(sids)}},
+            **more,
+        }
+    )
+    lab.advance(120)
+    return lab
+
+
+def role(lab, state, maintenance=None, **options):
+    mode = ModeOptions(wanted=maintenance, timeout=300)
+    result = task(lab, "drain", of_action={"mode": mode}, node="pve1", state=state, **options)
+    lab.advance(120)
+    return result
+
+
+def drained(guests, rules=None, options=None, **more):
+    lab = start(guests, rules, **more)
+    result = role(lab, "drained", pinned="auto", require_empty=True, **options or {})
+    assert not result.get("failed"), result["msg"]
+    assert "pve1" not in places(lab).values()
+    return lab
+
+
+def without_storage(name):
+    usual = Storages.active_backing
+
+    def backing(self, section, node):
+        return None if (node, section.id) == ("pve1", name) else usual(self, section, node)
+
+    return mock.patch.object(Storages, "active_backing", backing)
+
+
+def is_in_maintenance(lab):
+    return lab.cluster.ha.status.node_status["pve1"] == "maintenance"
+
+
+def assert_as_before(lab):
+    assert places(lab) == dict.fromkeys(lab.cluster.fs.vmlist, "pve1")
+    assert without_failback(lab) == [] and not is_in_maintenance(lab)
+    assert succeeds(lab, "status_info")["work"] == []
+
+
+@pytest.mark.parametrize("state", [pytest.param("returned", marks=pytest.mark.main_path), "restored", "abandoned"])
+def test_partners_with_one_replica_migrate_live_and_come_back(state):
+    lab = drained({100: {}, 101: ONE_REPLICA}, PARTNERS)
+    assert places(lab) == {100: "pve3", 101: "pve3"} and without_failback(lab) == [100, 101]
+    assert not role(lab, state).get("failed")
+    assert_as_before(lab)
+    assert tasks(lab, "qmshutdown") == []
+
+
+@pytest.mark.parametrize(("strict", "away"), [(False, {100: "pve3"}), (True, {100: "pve2"})])
+def test_only_a_strict_rule_keeps_a_vm_from_its_only_replica(strict, away):
+    lab = drained({100: ONE_REPLICA}, {"home": prefers("vm:100", "pve1,pve2", strict=strict)})
+    assert places(lab) == away
+    role(lab, "returned")
+    assert_as_before(lab)
+
+
+def test_nothing_is_borrowed_where_maintenance_mode_will_do():
+    lab = drained({100: {}, 101: {}}, PARTNERS)
+    assert is_in_maintenance(lab) and without_failback(lab) == []
+    foreseen = role(lab, "returned", check=True)
+    assert [(row["vmid"], row["action"]) for row in foreseen["guests"]] == [(100, "live"), (101, "live")]
+    assert foreseen["changed"] and is_in_maintenance(lab)
+    assert role(lab, "returned", features=WITHOUT_HA)["switch"]["migrated"] == 2
+    assert_as_before(lab)
+
+
+@pytest.mark.parametrize("state", ["returned", "restored", "abandoned"])
+@pytest.mark.parametrize("features", [(), WITHOUT_HA], ids=["root", "token"])
+def test_no_container_returns_to_a_node_without_its_storage(features, state):
+    stays = {"ha": False, "disk": "tank:1G"}
+    lab = drained({101: stays, 200: CONTAINER}, options={"stay": ["101"]})
+    away = places(lab)
+    with without_storage("nas"):
+        lab.advance(60)
+        result = role(lab, state, features=features)
+        assert "storage nas is not active" in str(result)
+        assert places(lab) == away | {101: "pve1"}
+        assert is_in_maintenance(lab) == bool(features)
+    lab.advance(60)
+    if state == "abandoned":
+        (left,) = succeeds(lab, "status_info")["left_behind"]
+        sh(lab, "pve2", left["remedy"].partition("run: ")[2])
+        lab.advance(120)
+    else:
+        role(lab, "returned", features=features)
+    assert_as_before(lab)
+
+
+def test_the_balancer_gets_no_node_without_its_storage():
+    datacenter = {"crs": {"ha": "static", "ha-auto-rebalance": 1}}
+    lab = drained({200: CONTAINER}, datacenter=datacenter)
+    with without_storage("nas"):
+        lab.advance(60)
+        assert role(lab, "returned")["failure"]["kind"] == "blocked" and is_in_maintenance(lab)
+    lab.advance(60)
+    role(lab, "returned")
+    assert_as_before(lab)
+
+
+def test_failback_waits_for_a_node_that_is_off():
+    lab = drained({100: ONE_REPLICA})
+    lab.cluster.power_off(lab.cluster.nodes["pve1"])
+    lab.advance(300)
+    role(lab, "returned")
+    assert without_failback(lab) == [100]
+
+
+def test_an_excluded_guest_stays_away():
+    lab = drained({100: {}, 101: {}})
+    assert not role(lab, "returned", exclude=["101"]).get("failed")
+    assert places(lab)[100] == "pve1" != places(lab)[101]
+    role(lab, "returned")
+    assert_as_before(lab)
+
+
+@pytest.mark.parametrize("options", [{"max_down": {"dns": 1}}, {"parallel_target": 1}], ids=str)
+def test_guests_take_turns_as_the_options_say(options):
+    lab = drained({200: CONTAINER | {"tags": "dns"}, 201: CONTAINER | {"tags": "dns"}})
+    assert not role(lab, "returned", **options).get("failed")
+    assert_as_before(lab)
+    first, second = sorted(tasks(lab, "vzmigrate"), key=lambda item: item.starttime)[2:]
+    assert second.starttime >= first.endtime
+
+
+@pytest.mark.parametrize("options", [{"exclude": ["100"]}, {"max_pause": "1s"}, {"parallel_cluster": 1}], ids=str)
+def test_what_a_token_cannot_obey_is_refused(options):
+    lab = drained({100: {}, 101: {}})
+    result = role(lab, "returned", features=WITHOUT_HA, **options)
+    assert result["failure"]["kind"] == "blocked" and is_in_maintenance(lab)
+
+
+def test_a_task_of_the_users_own_leaves_the_mode_alone():
+    lab = drained({100: {}})
+    succeeds(lab, "drain", node="pve1", state="returned")
+    lab.advance(120)
+    assert is_in_maintenance(lab)
+
+
+@pytest.mark.parametrize("release", [9.1, 9.3])
+def test_a_mode_without_a_record_only_ends_on_request(release):
+    lab = start({100: {}}, release=release)
+    sh(lab, "pve2", "ha-manager crm-command node-maintenance enable pve1")
+    lab.advance(120)
+    role(lab, "restored")
+    assert is_in_maintenance(lab)
+    assert role(lab, "returned", maintenance=True)["changed"]
+    assert_as_before(lab)
