@@ -13,6 +13,8 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 from unittest import mock
 
+import yaml
+
 from tools import area
 from tools.tree import sync
 
@@ -24,7 +26,8 @@ def parse_options():
     parser.add_argument("--fault", default="*")
     parser.add_argument("--end", default="*")
     parser.add_argument("--sample", type=int, metavar="N", help="only so many rows of each scene")
-    parser.add_argument("--seed", default="0", help="chooses the sample")
+    parser.add_argument("--seed", default="0", help="chooses the sample, or the first of the drawn clusters")
+    parser.add_argument("--drawn", type=int, metavar="N", help="instead of the table, work on so many drawn clusters")
     parser.add_argument("--list", action="store_true", help="only print the names of the rows")
     parser.add_argument("--show", action="store_true", help="print all that happens in each row")
     parser.add_argument("--checkout", type=Path, help="try the plugins and roles of another checkout")
@@ -43,6 +46,34 @@ def use_checkout(checkout, folder):
     sys.modules[spec.name] = importlib.util.module_from_spec(spec)
     with mock.patch.object(area, "CHECKOUT", checkout):
         spec.loader.exec_module(sys.modules[spec.name])
+    from tests.integration.witness import controller, released_role
+
+    if not hasattr(controller.module_code("drain"), "ModeOptions"):
+        controller.Controller.drain_node = released_role.drain_node
+
+
+def run_drawn(options):
+    """Print a line for each run, so that those of two checkouts can be compared."""
+    from tests.integration.witness.drawn import draw
+    from tests.integration.witness.journeys import WORK, Journey
+
+    counts = Counter()
+    for seed in range(int(options.seed), int(options.seed) + options.drawn):
+        layout = draw(seed)
+        if options.show:
+            print(yaml.safe_dump(layout, default_flow_style=None, width=120))
+        for work in (work for work in WORK if fnmatchcase(work, options.command)):
+            journey = Journey(layout, seed, options.show)
+            if reasons := journey.play(work):
+                outcome, details = "WRONG", "; ".join(reasons)
+            elif journey.refusal:
+                outcome, details = "refused", journey.refusal
+            else:
+                outcome, details = "right", f"shutdowns {sorted(journey.shutdowns())}"
+            print(f"{outcome} {seed}/{work}: {details}", flush=True)
+            counts[outcome] += 1
+    print(f"{counts.total()} runs, {counts['WRONG']} wrong, {counts['refused']} refused")
+    return int(counts["WRONG"] > 0)
 
 
 def run_table(options):
@@ -79,13 +110,14 @@ def run_table(options):
 
 def main():
     options = parse_options()
+    run = run_drawn if options.drawn else run_table
     if options.checkout is None:
         sync()
         sys.path.insert(0, str(area.COLLECTIONS))
-        return run_table(options)
+        return run(options)
     with tempfile.TemporaryDirectory() as folder:
         use_checkout(options.checkout.resolve(), folder)
-        return run_table(options)
+        return run(options)
 
 
 if __name__ == "__main__":

@@ -14,6 +14,7 @@ from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.printer impo
 from tests.helpers.lab_host import LabHost
 from tests.helpers.upgrade_job import Job
 from tests.helpers.wire import ACCESS
+from tests.integration.witness.goals import SOURCE
 
 _NEED_A_HOST = ("recover_node", "node_maintenance")
 
@@ -53,7 +54,7 @@ class Controller:
         self.left = []
         os.environ["XDG_STATE_HOME"] = tempfile.mkdtemp(dir=os.getcwd())
 
-    def module(self, name, **options):
+    def module(self, name, of_action=None, **options):
         """Return the result of a module. :raises Failed: it has failed."""
         cluster, code = self.world.cluster, module_code(name)
         options |= {"take_over": self.take_over} if "take_over" in code.SPEC else {}
@@ -64,7 +65,7 @@ class Controller:
             call.session.host_of = lambda _session, node: LabHost(cluster, node)
             if name in _NEED_A_HOST:
                 return code.work(call, LabHost(cluster, self.world.healthy_node()))
-            return code.work(call)
+            return code.work(call, **of_action or {})
 
         params = checked.validated_parameters
         result = surface.run_module_work(code.SPEC, work, params, check=False, report=Screen(self.say))
@@ -73,6 +74,14 @@ class Controller:
         if result.get("failed"):
             raise Failed(result["msg"])
         self.left = [row["vmid"] for row in result.get("left", ()) if "vmid" in row]
+        return result
+
+    def drain_node(self, state, maintenance=None, **options):
+        """Make the one call with which the role ``drain_node`` changes the cluster."""
+        mode = module_code("drain").ModeOptions(wanted=maintenance, timeout=300)
+        result = self.module("drain", {"mode": mode}, node=SOURCE, state=state, **options)
+        if result.get("in_the_way"):
+            raise Failed(f"{SOURCE} is not empty")
         return result
 
     def upgrade(self, **variables):

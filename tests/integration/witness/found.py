@@ -50,3 +50,10 @@ FOUND = (
     # A container is migrated while its node shuts it down for a reboot, and stays off.
     "apply/delete:storage.tank/reboot/nobody",
 )
+
+DRAWN = {
+    (10, "drain"): "restarted",
+    (9, "recovery"): "lost",
+    (26, "recovery"): "",
+}
+"""The runs on drawn clusters that have found a fault, with the harm of release 1.7.0 if it shows there."""

@@ -80,6 +80,10 @@ def applied(vmid, removed, cluster):
 
 def upgraded(nodes, cluster):
     yield from returned(cluster)
+    yield from nodes_upgraded(nodes, cluster)
+
+
+def nodes_upgraded(nodes, cluster):
     for name in nodes:
         node = cluster.nodes[name]
         if not (node.up and node.member):

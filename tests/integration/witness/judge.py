@@ -8,15 +8,17 @@ from dataclasses import dataclass, field
 
 from pve_lab.guests.replication.jobs import jobs
 from pve_lab.ha.config import groups
+from pve_lab.ha.groups import with_failback
 from pve_lab.ha.rules import all_rules
 from pve_lab.pve import twice
 from tests.integration.witness.goals import AWAY, MISPLACED, OFF, config, disks, works
+from tests.integration.witness.ways import live_vms
 from tests.integration.witness.world import World
 
 _GUEST_OPTIONS = ("onboot", "startup", "cpu", "usb0", "protection")
 _HA_DEFAULTS = {"state": "started", "failback": "1", "auto-rebalance": "1"}
 OF_PROXMOX = ("twice", "lost", "off", "stuck")
-"""The kinds of harm that Proxmox VE can do without us."""
+"""The kinds of harm that Proxmox VE can do without us, once a node has failed or a person has acted."""
 
 
 @dataclass(frozen=True)
@@ -36,12 +38,12 @@ def settings(cluster):
     found = {("balancer", "crs"): cluster.options().get("crs")}
     for vmid in cluster.fs.vmlist:
         found |= {(vmid, key): config(cluster, vmid).get(key) for key in _GUEST_OPTIONS}
-    for resource in cluster.ha.resources().values():
-        found |= {(resource.vmid, f"HA {key}"): value for key, value in (_HA_DEFAULTS | resource.values).items()}
-    for name, group in groups(cluster).items():
-        found[name, "nofailback"] = group.nofailback
+    # An upgrade to 9 turns groups into rules, and gives their failback to the resources.
+    for resource in with_failback(cluster.ha.resources(), groups(cluster)).values():
+        values = _HA_DEFAULTS | resource.values
+        found |= {(resource.vmid, f"HA {key}"): value for key, value in values.items() if key != "group"}
     for name, rule in all_rules(cluster).items():
-        found[name, "rule"] = repr(rule)
+        found[name, "rule"] = sorted(rule.resources), dict(rule.nodes), rule.affinity, rule.strict, rule.disable
     for job in jobs(cluster).values():
         found[job.id, "disabled"] = job.disabled or None
     for name in cluster.nodes:
@@ -105,6 +107,15 @@ def needless_moves(cluster, since):
                 yield Harm("again", vmid, f"{vmid} was moved from {name} more often than needed")
 
 
+def guest_tasks(cluster, *types):
+    """Return the VMID of each task of these types."""
+    return [int(task.id) for name in cluster.nodes for task in cluster.tasks.of_node(name) if task.type in types]
+
+
+def job_counts(cluster):
+    return Counter(job.guest for job in jobs(cluster).values() if "remove_job" not in job.values)
+
+
 def is_named(harm, status):
     """Return whether ``status`` names a harm. Nothing makes up for a second copy or for lost data."""
     left = status.get("left_behind", ())
@@ -136,9 +147,26 @@ class Judge:
 
     world: World
     before: dict
+    is_upgrade: bool = False
     recovered: set = field(default_factory=set)
     owner_stopped: set = field(default_factory=set)
     owner_moved: set = field(default_factory=set)
+
+    def __post_init__(self):
+        self._live = live_vms(self.world.cluster)
+        self._jobs = job_counts(self.world.cluster)
+
+    def wrong_ways(self):
+        """Yield the harm on the way, which the state at the end does not show. Naming it makes up for nothing."""
+        cluster = self.world.cluster
+        for vmid in self._jobs - job_counts(cluster):
+            yield Harm("unreplicated", vmid, f"{vmid} has lost a replication job")
+        if self.world.is_disturbed:
+            return
+        for vmid in guest_tasks(cluster, "qmstop", "vzstop"):
+            yield Harm("killed", vmid, f"{vmid} was stopped without a shutdown")
+        for vmid in self._live.intersection(guest_tasks(cluster, "qmshutdown", "qmreboot")):
+            yield Harm("restarted", vmid, f"{vmid} was shut down, but can migrate live")
 
     def untrue_claims(self, missing, at_start, left=()):
         """Yield what is untrue of exit status 0.
@@ -148,12 +176,15 @@ class Judge:
         """
         texts = (text for _time, _node, _daemon, text in self.world.cluster.ha.journal)
         by_ha = {int(found[1]) for text in texts if (found := re.match(r"recover service '\w+:(\d+)", text))}
+        # An upgrade has to name a guest that was to stay on its node.
+        if self.is_upgrade:
+            by_ha &= self._live
         excused = {(vmid, AWAY) for vmid in {*left, *by_ha, *self.recovered, *self.owner_moved}}
         excused |= {(vmid, OFF) for vmid in self.owner_stopped}
         # What unfinished work has moved is no drift.
         excused |= {(vmid, MISPLACED) for vmid in self.recovered}
         were_off = {claim for claim in missing & at_start - excused if claim[1] == OFF}
-        if were_off:
+        if were_off and self.world.is_disturbed:
             plain = self.world.without_the_collection().cluster
             excused |= {claim for claim in were_off if not works(plain, claim[0])}
         for subject, text in sorted(missing - excused, key=str):
@@ -167,7 +198,7 @@ class Judge:
         found = [*harm_to_guests(self.world), *changed_settings(self.before, self.world.cluster)]
         found = [harm for harm in found if not self._is_wanted(harm)]
         found = [harm for harm in found if not is_named(harm, status) or (unattended and harm.kind == "off")]
-        if any(harm.kind in OF_PROXMOX for harm in found):
+        if self.world.is_disturbed and any(harm.kind in OF_PROXMOX for harm in found):
             plain = set(harm_to_guests(self.world.without_the_collection()))
             # HA gives up what a replica lacks. The old disk only survives by luck: after an early failback, or if a
             # maintenance mode that nobody ends there sends the guest to a node without disks.

@@ -10,7 +10,6 @@ from dataclasses import dataclass
 from functools import partial
 
 from tests.integration.witness import goals
-from tests.integration.witness.controller import Failed
 from tests.integration.witness.goals import SOURCE, TARGET
 
 STORAGES = {
@@ -19,6 +18,7 @@ STORAGES = {
     "tank": {"type": "zfspool", "pool": "tank/vm", "content": "images,rootdir", "size": "1T"},
 }
 PLAIN, HA_VM, PREFERS, STAYS, HA_STAYS, DEVICE, CONTAINER, HA_CONTAINER = 100, 101, 102, 103, 104, 105, 200, 201
+FAILS_BACK = 106
 GUESTS = {
     PLAIN: {"onboot": 1, "disk": "tank:1G", "replicate": [TARGET]},
     HA_VM: {"ha": True},
@@ -26,10 +26,12 @@ GUESTS = {
     STAYS: {"onboot": 1, "cpu": "host"},
     HA_STAYS: {"ha": True, "cpu": "host"},
     DEVICE: {"onboot": 1, "usb0": "host=0529:0001"},
+    FAILS_BACK: {"ha": True},
     CONTAINER: {"onboot": 1, "type": "ct"},
     HA_CONTAINER: {"ha": True, "type": "ct"},
 }
-"""Those that stay cannot migrate live, and the one with a device not at all."""
+"""Those that stay cannot migrate live, and the one with a device not at all. Maintenance mode can take
+``FAILS_BACK`` anywhere, but ``PREFERS`` has only one replica."""
 
 
 def cluster(*vmids, release=9.1, upgrade=9.2, first=SOURCE):
@@ -39,8 +41,8 @@ def cluster(*vmids, release=9.1, upgrade=9.2, first=SOURCE):
     if PREFERS in guests and release < 9:
         guests[PREFERS] = guests[PREFERS] | {"ha": {"group": "home"}}
         ha["groups"] = {"home": {"nodes": [SOURCE]}}
-    elif PREFERS in guests:
-        ha["rules"] = {"home": {"type": "node-affinity", "resources": [f"vm:{PREFERS}"], "nodes": [SOURCE]}}
+    elif preferring := [f"vm:{vmid}" for vmid in (PREFERS, FAILS_BACK) if vmid in guests]:
+        ha["rules"] = {"home": {"type": "node-affinity", "resources": preferring, "nodes": [SOURCE]}}
     software = {"release": release} | ({"upgrade": upgrade} if upgrade else {})
     return {
         "node_defaults": {"cpu": "xeon-gold-6148", "boot": "1m", "link_speed": "1Gbit", **software},
@@ -86,21 +88,12 @@ def upgrade(**variables):
     return lambda controller: controller.upgrade(pinned="auto", homing="end", **patience, **variables)
 
 
-def drain_node(controller, maintenance=False):
-    """Take the steps of the role ``drain_node``."""
-    result = controller.module("drain", node=SOURCE, pinned="auto", maintenance=maintenance, require_empty=True)
-    if maintenance:
-        controller.module("node_maintenance", node=SOURCE, timeout="5m")
-    if result["in_the_way"]:
-        raise Failed(f"{SOURCE} is not empty")
+def drain_node(controller, maintenance=None):
+    controller.drain_node("drained", maintenance, pinned="auto", require_empty=True)
 
 
 def end_drain(state, controller):
-    """Take the steps of the role ``drain_node``."""
-    flags = [flag["kind"] for work in controller.module("status_info")["work"] for flag in work["flags"]]
-    if "maintenance" in flags:
-        controller.module("node_maintenance", node=SOURCE, state="inactive", timeout="5m")
-    controller.module("drain", node=SOURCE, state=state)
+    controller.drain_node(state)
 
 
 def moving(name, *vmids, **options):
@@ -156,6 +149,7 @@ SCENES = (
     *draining("restart", drain_node, HA_STAYS, CONTAINER),
     *draining("stop", drain_node, PLAIN, DEVICE),
     *draining("maintenance", partial(drain_node, maintenance=True), HA_VM, PREFERS),
+    *draining("failback", drain_node, FAILS_BACK),
     Scene(
         "drain_storage",
         cluster(HA_VM, CONTAINER),

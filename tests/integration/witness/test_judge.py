@@ -10,7 +10,7 @@ from tests.integration.witness import goals
 from tests.integration.witness.controller import Failed
 from tests.integration.witness.goals import AWAY, OFF, SOURCE, TARGET
 from tests.integration.witness.judge import Judge, ignored_guests, needless_moves, settings
-from tests.integration.witness.scenes import HA_VM, PLAIN, PREFERS, SCENES, cluster
+from tests.integration.witness.scenes import CONTAINER, HA_VM, PLAIN, PREFERS, SCENES, cluster, moving
 from tests.integration.witness.trial import Trial
 from tests.integration.witness.world import World
 
@@ -167,3 +167,43 @@ def test_a_command_that_cannot_be_repeated_is_found(error, kind):
 
     row = f"{SCENES[0].name}/post:pve1.{PLAIN}.migrate/dies/repeat"
     assert [reason.partition(":")[0] for reason in Trial(replace(SCENES[0], run=run), row.__eq__).play()[row]] == [kind]
+
+
+def _power_off(controller):
+    controller.world.lab.post(f"/nodes/{SOURCE}/lxc/{CONTAINER}/status/stop")
+    controller.world.lab.advance(30)
+    controller.world.lab.post(f"/nodes/{SOURCE}/lxc/{CONTAINER}/status/start")
+    controller.world.lab.advance(30)
+
+
+def _restart(controller):
+    controller.module("migrate", guest=[PLAIN], target=[TARGET], mode="restart")
+
+
+def _delete_job(controller):
+    controller.world.lab.delete(f"/cluster/replication/{PLAIN}-0")
+    controller.world.lab.advance(120)
+
+
+@pytest.mark.parametrize(
+    ("plant", "kind"), [(_power_off, "killed"), (_restart, "restarted"), (_delete_job, "unreplicated")]
+)
+def test_a_wrong_way_to_the_right_end_is_found(plant, kind):
+    scene = moving("migrate-planted", PLAIN, CONTAINER)
+
+    def run(controller):
+        plant(controller)
+        scene.run(controller)
+
+    row = f"{scene.name}/undisturbed/none/nobody"
+    assert [reason.partition(":")[0] for reason in Trial(replace(scene, run=run), row.__eq__).play()[row]] == [kind]
+
+
+def test_proxmox_is_no_excuse_while_no_node_has_failed_and_nobody_has_acted(world, judge):
+    world.do(World.fail_starts, HA_VM)
+    step = "POST", f"/cluster/ha/resources/vm:{HA_VM}/relocate", {"node": TARGET}
+    world.note_step(*step, None)
+    world.ask(*step)
+    world.lab.advance(400)
+    assert not goals.works(world.without_the_collection().cluster, HA_VM)
+    assert ("off", HA_VM) in kinds(judge.verdict({}))

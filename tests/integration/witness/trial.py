@@ -34,7 +34,7 @@ class Trial:
         self.scene, self.wanted, self.show = scene, wanted, show
         self.world = World(scene.cluster)
         self.lab, self.cluster = self.world.lab, self.world.cluster
-        self.judge = Judge(self.world, settings(self.cluster))
+        self.judge = Judge(self.world, settings(self.cluster), scene.command == "upgrade")
         self.controller = self.moments = self.moment = self.fault = self.victim = None
         self.row, self.ends = f"{scene.name}/undisturbed/none", [NOBODY]
         self.harms, self.story = [], []
@@ -235,6 +235,7 @@ class Trial:
         self._end(end)
         unattended = end == NOBODY and self.scene.command == "upgrade"
         self.harms += self.judge.verdict(self._status(), unattended=unattended)
+        self.harms += self.judge.wrong_ways()
 
     def _end(self, end):
         finish = {REPEAT: self._repeat, ABANDON: self._abandon}.get(end.removeprefix(RECOVER))

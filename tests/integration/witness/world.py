@@ -32,12 +32,14 @@ class World:
         self.lab = Lab.from_dict(copy.deepcopy(layout))
         self.cluster = self.lab.cluster
         self.marks, self.history = {}, []
+        self.is_disturbed = False
         self.write_data()
         self.lab.advance(WARM_UP)
 
     def do(self, deed, *arguments):
         """Let something happen that the collection has no part in. :param deed: a method of this class."""
         self.history.append((self.lab.now, deed, arguments))
+        self.is_disturbed |= deed in _DISTURBANCES
         return deed(self, *arguments)
 
     def note_step(self, method, path, params, node):
@@ -175,3 +177,10 @@ class World:
 
     def is_whole(self):
         return all(node.up and node.member and not node.shutting_down for node in self.cluster.nodes.values())
+
+
+_DISTURBANCES = (
+    *(World.cut_power, World.cut_network, World.stop_corosync),
+    *(World.reboot, World.reboot_later, World.migrate, World.shut_guest_down),
+)
+"""The deeds in which a node fails, or a person acts."""

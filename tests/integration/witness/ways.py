@@ -1,0 +1,29 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Which VMs have a way off their node without a shutdown, as the lab's own HA rules and jobs say."""
+
+from pve_lab.guests.replication.jobs import jobs
+from tests.integration.witness.goals import config, disks
+
+
+def live_vms(cluster):
+    """Return the VMs that can migrate live, wherever the guests go that must stay apart from them."""
+    rules = cluster.ha.compiled()
+    found = set()
+    for vmid, entry in cluster.fs.vmlist.items():
+        sid = cluster.ha.sid(entry)
+        bundle = {sid, *rules.together.get(sid, ())}
+        targets = set(rules.places.get(sid, cluster.nodes)) - {entry.node}
+        for member in bundle:
+            targets &= _nodes_that_can_run(cluster, int(member.partition(":")[2]))
+        if entry.type == "qemu" and len(targets) > len(rules.apart.get(sid, ())):
+            found.add(vmid)
+    return found
+
+
+def _nodes_that_can_run(cluster, vmid):
+    if "usb0" in config(cluster, vmid) or config(cluster, vmid).get("cpu") == "host":
+        return set()
+    replicas = {job.target for job in jobs(cluster).values() if job.guest == vmid}
+    is_local = any(disk.storage == "tank" for disk in disks(cluster, vmid))
+    return replicas if is_local else set(cluster.nodes)
