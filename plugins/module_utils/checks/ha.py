@@ -236,7 +236,7 @@ def check_ha_rules(move: MoveFacts) -> Iterator[Finding]:
             cause=cause,
         )
     for rule in move.rules:
-        if rule.type == "node-affinity" and rule.active:
+        if rule.type == "node-affinity" and rule.active and move.managed:
             yield from _check_node_affinity(move, rule)
     if move.precondition.dependents:
         partners = ", ".join(move.precondition.dependents)

@@ -49,6 +49,11 @@ FOUND = (
     "drain-maintenance/wait:101.qmigrate/reboot/nobody",
     # A container is migrated while its node shuts it down for a reboot, and stays off.
     "apply/delete:storage.tank/reboot/nobody",
+    # HA keeps the maintenance mode of a node that it has fenced.
+    "drain-auto/sh:maintenance-on/source-network/abandon",
+    # The switch of the mode is called done although HA has not migrated the guest.
+    "drain-auto/sh:maintenance-on/shutdown/repeat",
+    "return-auto/sh:maintenance-off/target-*/repeat",
 )
 
 DRAWN = {

@@ -149,7 +149,7 @@ SCENES = (
     *draining("restart", drain_node, HA_STAYS, CONTAINER),
     *draining("stop", drain_node, PLAIN, DEVICE),
     *draining("maintenance", partial(drain_node, maintenance=True), HA_VM, PREFERS),
-    *draining("failback", drain_node, FAILS_BACK),
+    *draining("auto", drain_node, FAILS_BACK),
     Scene(
         "drain_storage",
         cluster(HA_VM, CONTAINER),

@@ -116,6 +116,7 @@ def test_each_way_to_see_a_guest_prevents_a_restart(seen_by, monkeypatch):
     monkeypatch.setattr(restart, "require_privileges", Mock())
     monkeypatch.setattr(restart, "usable_host", lambda *_given: host if seen_by == "processes" else None)
     monkeypatch.setattr(restart, "running_guests", lambda *_given: {101})
+    monkeypatch.setattr(restart, "read_resources", lambda _session: Mock(guests=()))
     monkeypatch.setattr(restart, "hidden_guests_path", lambda _session: "/vms/102" * (seen_by == "permissions"))
     with pytest.raises(Blocked, match={"list": "100", "processes": "101", "permissions": "102"}[seen_by]):
         restart.restart_node(session, "pve1", host)

@@ -13,6 +13,7 @@ from ...api.errors import Blocked, Conflict, MobilityError, TaskFailed
 from ...api.session import Session
 from ...model.cluster.resources import Guest, Resources
 from ...model.guests.placement import HOME
+from ...model.ha.maintenance import parse_maintenance
 from ...model.records.record import FAILBACK_OFF, MAINTENANCE_MODE, RESTORED, RecordFlag, WorkRecord
 from ...planning.ha_returns import as_in_service
 from ...planning.loans.loan import Loan, loans_of_kind
@@ -231,7 +232,7 @@ def _abandon(way: WayBack) -> dict[str, Any]:
     if record.problem:
         warnings.append(unreadable_message(work, seen, "record", [row["vmid"] for row in result["started"]]))
     if not work.leaves_maintenance:
-        warnings += map(_maintenance_warning, _maintenance_in_force(record, seen))
+        warnings += map(_maintenance_warning, _maintenance_in_force(work))
     warnings += describe_changes(session, work.record, seen).values()
     by_ha = {loan.subject for loan in returns.given}
     for guest, home in _guests_away(work.record, seen, moving_too=True):
@@ -243,7 +244,7 @@ def _abandon(way: WayBack) -> dict[str, Any]:
         result["left"].append({"vmid": guest.vmid, "name": guest.name, "why": why, "remedy": remedy})
         report.say(f"  {guest.label}  is not brought back: {why}")
     if not check:
-        modes = [Loan(flag.kind, flag.subject) for flag in _maintenance_in_force(record, seen)]
+        modes = [Loan(flag.kind, flag.subject) for flag in _maintenance_in_force(work)]
         warnings += hand_over(work.records, [*modes, *returns.kept])
         warnings += hand_over_starts(work.require_lease())
         work.require_lease().close()
@@ -264,7 +265,7 @@ def _return_to_service(
     later = [] if step == RESTORED or check else [guest.vmid for guest, _home in _guests_away(record, seen)]
     started = _start_stopped_guests(work, seen, report, check, but=later)
     enabled = bool(work.give_back(report, check=check).given)
-    modes = _maintenance_in_force(record, seen)
+    modes = _maintenance_in_force(work)
     flags = (*modes, *(loan.flag for loan in work.ha_loans))
     step = record.step if record.data else step
     is_outdated = (flags, step) != (record.flags, record.step) or record.settled
@@ -432,10 +433,13 @@ def _guests_away(record: WorkRecord, seen: Resources, moving_too: bool = False) 
     return found
 
 
-def _maintenance_in_force(record: WorkRecord, seen: Resources) -> tuple[RecordFlag, ...]:
-    """Return the record's flags for maintenance mode whose nodes are still in that mode."""
-    active = {RecordFlag(MAINTENANCE_MODE, node.name) for node in seen.nodes if node.maintenance}
-    return tuple(flag for flag in record.flags if flag in active)
+def _maintenance_in_force(work: DrainRecord) -> tuple[RecordFlag, ...]:
+    """Return the record's flags for maintenance mode that HA still has. It outlasts the failure of its node."""
+    loans = loans_of_kind(work.record, MAINTENANCE_MODE)
+    if not loans:
+        return ()
+    answer = work.session.retry(partial(work.session.get, "/cluster/ha/status/manager_status"))
+    return tuple(loan.flag for loan in loans if parse_maintenance(answer, loan.subject).switched_on)
 
 
 def _maintenance_warning(flag: RecordFlag) -> str:

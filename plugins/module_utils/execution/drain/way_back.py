@@ -46,6 +46,7 @@ class WayBack:
 
     :ivar switch: the result of the switch, also of one that has failed; empty if there was none.
     :ivar returning: the guests that HA would bring back.
+    :ivar left: a row for each of them that was left to HA, and has not come back.
     """
 
     work: DrainRecord
@@ -54,6 +55,7 @@ class WayBack:
     check: bool
     switch: dict[str, Any] = field(default_factory=dict)
     returning: Sequence[Guest] = ()
+    left: list[dict[str, Any]] = field(default_factory=list)
 
     def end_maintenance(self, start_guests: Callable[[], object], *, gives_up: bool = False) -> None:
         """End the mode if the role has asked for that, and follow the guests that HA brings back.
@@ -97,6 +99,7 @@ class WayBack:
         actions = {guest.vmid: ("live" if guest.type == "qemu" else "restart", node) for guest in self.returning}
         actions = {vmid: action for vmid, action in actions.items() if vmid not in self.request.policy.exclude}
         result = result | {"node": node, "guests": guest_rows(self.returning, actions)}
+        result["left"] = [*result.get("left", ()), *self.left]
         return with_switch(result, self.switch, self.report, returning=True)
 
     def failback_to_keep(self) -> dict[Loan, str]:
@@ -199,6 +202,11 @@ class WayBack:
                 self.switch = {"switched": False} | error.details
                 error.details |= {"moves": [], "casualties": []}
                 raise
+            at_home = {row["sid"] for row in self.switch["services"]}
+            for guest in by_ha:
+                if guest.sid not in at_home and guest.vmid not in work.record.homes:
+                    why = f"HA has not brought it back from {guest.node}; see ha-manager status"
+                    self.left.append({"vmid": guest.vmid, "name": guest.name, "why": why})
             back = {row["vmid"] for row in self.switch["moves"] if row["state"] == "moved"}
             due = [replace(guest, node=wish.node) for guest in proven if guest.vmid in back and guest not in failing]
             if due and (failed := work.proofs.read(session, due, patient=True)):

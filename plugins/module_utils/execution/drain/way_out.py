@@ -15,6 +15,7 @@ from ...api.session import Session
 from ...planning.placement.policy import Pinned
 from ...work.report import Report
 from ..executor import maintenance
+from ..guest.closing import take_closing_look
 from ..node.host import Host
 from . import drain
 from .maintenance_mode import with_switch
@@ -40,7 +41,17 @@ def leave_service(session: Session, request: DrainRequest, report: Report, *, ch
             error.message += _switch_off(session, wish, host, report)
         error.details |= with_switch(result, {"switched": False} | error.details, report, returning=False)
         raise
-    return with_switch(result, switch, report, returning=False)
+    result = with_switch(result, switch, report, returning=False)
+    if stuck := _still_running(session, request.node, switch):
+        result |= {"empty": False, "in_the_way": list(dict.fromkeys([*result["in_the_way"], *stuck]))}
+    return result
+
+
+def _still_running(session: Session, node: str, switch: dict[str, Any]) -> list[str]:
+    """Return the labels of the guests that the mode has left running: they shut down, or are frozen or in error."""
+    sids = {row["sid"] for row in switch["services"] if row["state"] != "stopped"}
+    guests = take_closing_look(session, (), [node]).guests.values() if sids else ()
+    return [guest.label for guest in guests if guest.sid in sids and guest.node == node and guest.running]
 
 
 def _uses_mode(session: Session, request: DrainRequest, mode: ModeOptions) -> bool:
