@@ -19,7 +19,7 @@ from ...model.cluster.condition import Condition
 from ...model.cluster.resources import Guest
 from ...model.guests.start_command import start_command
 from ...model.guests.startup import STOP_TIMEOUT_S
-from ...model.ha.timing import HA_ACTS_S, HA_ROUND_S
+from ...model.ha.timing import HA_ACTS_S
 from ..node.host import Host
 from ..node.processes import LIST_GUESTS
 from .shutdown import patience_s
@@ -29,7 +29,6 @@ UNIT = "pve-mobility-reboot"
 _LATE_UNIT = "pve-mobility-start"
 LATE_S = 900
 """Seconds for which the node waits for a guest that has not shut down in time, in order to start it again."""
-_FREEZE_S = HA_ROUND_S + 2
 _SSH_FAILED = 255
 
 
@@ -55,13 +54,14 @@ def _reboot(managed: Sequence[Shutdown]) -> str:
     HA freezes the services of a resource manager that is stopped. So it neither starts nor migrates them until the
     node is back, whatever its shutdown policy is. Nor does it shut down a guest that it has put on the node meanwhile,
     so such a guest prevents the reboot.
+
+    A start that HA reads before the freeze is frozen too, but only while ``ha-rebalance-on-start`` is off.
     """
     if not managed:
         return "systemctl reboot && exit 0"
     starts = " && ".join(map(_start_command, managed))
-    frozen = f"systemctl stop pve-ha-lrm && sleep {_FREEZE_S}"
     if_empty = f"{shlex.join(LIST_GUESTS)} || {{ {starts} && systemctl reboot && exit 0; }}"
-    return f"{frozen} && {{ {if_empty}; }}; systemctl start pve-ha-lrm"
+    return f"systemctl stop pve-ha-lrm && {{ {if_empty}; }}; systemctl start pve-ha-lrm"
 
 
 def _shutdown_command(item: Shutdown) -> str:

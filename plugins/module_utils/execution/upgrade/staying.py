@@ -90,6 +90,9 @@ def reboot_with_guests(run: UpgradeRun, name: str) -> bool:
         # Without quorum, it can neither ask HA for a shutdown nor start a guest again.
         raise TaskFailed(f"{name} has lost the cluster, so its guests were not shut down. Check corosync there.")
     everyone = [item for group in groups for item in group]
+    if any(item.guest.managed for item in everyone):
+        # The freeze depends on it, and somebody may have turned it on during the installation.
+        service.pause_ha_balancer(run, name)
     run.session.retry(lambda: record_starts(run.session, run.lease, everyone))
     _announce(run, name, [item.guest for item in everyone])
     seconds = reboot.longest_s(groups) + run.request.back_timeout
