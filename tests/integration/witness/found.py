@@ -59,6 +59,7 @@ FOUND = (
 DRAWN = {
     (10, "drain"): "restarted",
     (9, "recovery"): "lost",
+    (16, "drain"): "restarted",
     (26, "recovery"): "",
 }
 """The runs on drawn clusters that have found a fault, with the harm of release 1.7.0 if it shows there."""

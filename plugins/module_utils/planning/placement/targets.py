@@ -13,6 +13,7 @@ from itertools import chain, islice
 
 from ...checks.capacity import would_saturate
 from ...checks.finding import Finding
+from ...checks.ha import RULE
 from ...checks.lifelines import CONSENTS
 from ...checks.pinned import chosen_to_stay
 from ...model.cluster.condition import Condition
@@ -278,6 +279,8 @@ class TargetSearch:
         if how is How.MAINTENANCE:
             # A rule that prefers the source does not count once the source is in maintenance mode.
             blocking = [item for item in blocking if item.evidence.get("cause") != "node-affinity"]
+            # Nor does it for a partner, which is judged in its own turn.
+            blocking = [item for item in blocking if item.evidence.get("because") != RULE.id]
         return blocking
 
     def _place_by_least_means(self, unit: tuple[Guest, ...]) -> TargetRefusals | None:
