@@ -251,7 +251,8 @@ def test_a_recovery_borrows_its_failback_and_brings_it_home_after_the_upgrade():
     lab.first_node = "pve2"
     with scratch():
         lines = recover(lab)["lines"]
-    assert [line for line in lines if "failback" in line] == ["The failback of vm:100 is off until the recovery ends."]
+    assert "the failback of 100 vm100" in " ".join(lines)
+    assert not lab.cluster.ha.resources()["vm:100"].failback
     assert not succeeds(lab, "status_info")["left_behind"]
     lab.advance(2000)
     with scratch():

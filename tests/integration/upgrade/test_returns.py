@@ -61,7 +61,7 @@ CASES = {
     "swap by memory": (FULL_SWAP, {}, [[101], [100, 101]]),
     "swap of containers": (FULL_SWAP, {"kind": "ct"}, [[101], [100, 101]]),
     "only a guest at home can step aside": (
-        [("pve2", "pve1", 12), ("pve1", "pve2", 12), ("pve1", "pve1", 9), ("pve2", "pve2", 9), ("pve3", "pve3", 21)],
+        [("pve2", "pve1", 12), ("pve1", "pve2", 12), ("pve1", "pve1", 9), ("pve2", "pve2", 9), ("pve3", "pve3", 20)],
         {},
         [[102], [100, 101, 102]],
     ),

@@ -61,5 +61,6 @@ DRAWN = {
     (9, "recovery"): "lost",
     (16, "drain"): "restarted",
     (26, "recovery"): "",
+    (98, "drain"): "",
 }
 """The runs on drawn clusters that have found a fault, with the harm of release 1.7.0 if it shows there."""

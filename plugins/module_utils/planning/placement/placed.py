@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from ...checks.finding import Finding
 from ...model.cluster.resources import Guest
@@ -35,6 +35,9 @@ class PlacedGuest:
     reason: str = ""
     not_live: tuple[Finding, ...] = ()
     steered: bool = False
+
+    def as_steered(self) -> PlacedGuest:
+        return replace(self, steered=True, how=How.ALONG if self.along else How.REQUEST)
 
     @property
     def guest(self) -> Guest:

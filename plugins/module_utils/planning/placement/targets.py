@@ -660,13 +660,26 @@ class TargetSearch:
         running = (item.guest for item in self.held.values() if is_running(item.guest))
         keeps_ha_guest = self.policy.upgrading and any(map(self.state.managed, running))
         left_to_ha = (item.guest.vmid for item in self.placed.values() if item.how is How.MAINTENANCE)
-        for unit in filter(self._may_steer, dict.fromkeys(map(self._unit, sorted(left_to_ha)))):
-            items = [self.undo_placement(guest.vmid) for guest in unit if guest.vmid in self.placed]
+        units = list(filter(self._may_steer, dict.fromkeys(map(self._unit, sorted(left_to_ha)))))
+        groups: set[str] = set()
+        for unit in units:
+            items = self._undo_unit(unit)
             vmids = {guest.vmid for guest in unit if self.state.managed(guest)}
             suits_mode = vmids <= self.affinity.failback and vmids.isdisjoint(self.off_preference)
             if keeps_ha_guest or not suits_mode or not self._may_ha_choose(unit, [], TargetRefusals(unit)):
-                items = [replace(item, steered=True, how=How.ALONG if item.along else How.REQUEST) for item in items]
+                items = [item.as_steered() for item in items]
+                groups |= self._ha_groups(unit)
             self._commit_placement(items, ())
+        # A group has one failback for all, so HA would not bring its other members back either.
+        for unit in units:
+            if groups & self._ha_groups(unit):
+                self._commit_placement([item.as_steered() for item in self._undo_unit(unit)], ())
+
+    def _undo_unit(self, unit: tuple[Guest, ...]) -> list[PlacedGuest]:
+        return [self.undo_placement(guest.vmid) for guest in unit if guest.vmid in self.placed]
+
+    def _ha_groups(self, unit: tuple[Guest, ...]) -> set[str]:
+        return {rule.id for guest in unit for rule in self.state.rules_of(guest.sid) if rule.group}
 
     def _may_ha_choose(self, unit: tuple[Guest, ...], nodes: list[Node], why: TargetRefusals) -> bool:
         """Return whether every node that the HA manager might choose is safe for the guests.
