@@ -6,12 +6,13 @@ from unittest import mock
 
 import pytest
 
+from ansible_collections.pve.mobility.plugins.module_utils.execution.drain import prepare
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.request import ModeOptions
 from pve_lab.pve.storage import Storages
 from tests.helpers.by_token import sh, succeeds, task
 from tests.helpers.client import Lab
 from tests.helpers.ha_rules import PARTNERS, places, prefers, tasks, without_failback
-from tests.helpers.recovery_case import STORAGES
+from tests.helpers.recovery_case import STORAGES, bring_back, kill, recover
 from tests.helpers.wire import scratch
 
 WITHOUT_HA = ("drain", "maintenance", "stop")
@@ -125,15 +126,55 @@ def test_no_container_returns_to_a_node_without_its_storage(features, state):
     assert_as_before(lab)
 
 
-def test_the_balancer_gets_no_node_without_its_storage():
+@pytest.mark.parametrize("many_guests", [300, 1])
+def test_the_balancer_gets_no_node_without_its_storage(many_guests, monkeypatch):
+    monkeypatch.setattr(prepare, "MANY_GUESTS", many_guests)
+    guests = {100: ONE_REPLICA, 200: CONTAINER | {"node": "pve2"}}
     datacenter = {"crs": {"ha": "static", "ha-auto-rebalance": 1}}
-    lab = drained({200: CONTAINER}, datacenter=datacenter)
+    lab = drained(guests, {"home": prefers("vm:100", "pve1,pve3")}, {"maintenance": True}, datacenter=datacenter)
     with without_storage("nas"):
         lab.advance(60)
         assert role(lab, "returned")["failure"]["kind"] == "blocked" and is_in_maintenance(lab)
     lab.advance(60)
+    assert not role(lab, "returned").get("failed") and not is_in_maintenance(lab)
+
+
+@pytest.mark.parametrize(("guest", "features"), [({}, WITHOUT_HA), (ONE_REPLICA, ())], ids=["mode", "failback"])
+def test_a_return_waits_for_a_node_that_reboots(guest, features):
+    lab = drained({100: guest})
+    lab.first_node = "pve2"
+    lab.cluster.power_off(lab.cluster.nodes["pve1"])
+    lab.cluster.power_on(lab.cluster.nodes["pve1"])
+    assert not role(lab, "returned", features=features).get("failed")
+    assert_as_before(lab)
+
+
+def test_failback_stays_off_while_the_guests_node_is_silent():
+    lab = drained({100: ONE_REPLICA})
+    lab.cluster.cut_off(lab.cluster.nodes["pve3"])
+    lab.advance(10)
+    role(lab, "restored", exclude=["100"])
+    assert without_failback(lab) == [100]
+
+
+def test_a_second_drain_keeps_the_home_of_a_guest_without_failback():
+    lab = drained({200: CONTAINER})
+    with without_storage("nas"):
+        lab.advance(60)
+        role(lab, "restored")
+        role(lab, "drained", maintenance=True)
+    lab.advance(60)
     role(lab, "returned")
     assert_as_before(lab)
+
+
+def test_no_guest_is_left_to_the_mode_while_a_recovery_keeps_its_data():
+    lab = kill(start({100: ONE_REPLICA}, {"home": prefers("vm:100", "pve1,pve3", strict=True)}), seconds=400)
+    recover(lab)
+    bring_back(lab)
+    result = task(lab, "drain", of_action={"mode": ModeOptions(wanted=True)}, node="pve3", pinned="skip")
+    lab.advance(120)
+    assert "over the data" in result["msg"] and places(lab) == {100: "pve3"}
 
 
 def test_failback_waits_for_a_node_that_is_off():

@@ -111,3 +111,13 @@ def test_no_guest_takes_an_excluded_partner_home():
     lab.advance(120)
     assert "pve1" not in places(lab).values()
     assert not recover(lab, state="returned").get("failed") and without_failback(lab) == []
+
+
+def test_the_run_fails_for_a_guest_whose_failback_ha_will_not_change():
+    lab = kill(partners(), seconds=400)
+    lab.cluster.faults.add({"task": "qmstart", "vmid": 100, "effect": {"fail": "it broke"}})
+    sh(lab, "pve2", "ha-manager set vm:100 --max_relocate 0")
+    del lab.cluster.nodes[places(lab)[100]].running[100]
+    lab.advance(200)
+    assert "vm:100 in the state error" in recover(lab)["msg"]
+    assert without_failback(lab) == [101]

@@ -201,11 +201,14 @@ class DrainRecord(ExitStack):
 
         The HA manager brings back what it moves by itself.
 
-        :param afresh: whether the guests that are away so far have their home where they are now.
+        :param afresh: whether the guests that are away so far have their home where they are now. Those whose
+            failback is off still have to return.
         """
         record = self.require_lease().record
         leaving = debts_for_departures(self.records, record, _first_sources(moves), snapshot.config)
-        away = merge_recorded_guests(() if afresh else record.away, leaving)
+        steered = {int(loan.subject.partition(":")[2]) for loan in loans_of_kind(record, FAILBACK_OFF)}
+        earlier = tuple(debt for debt in record.away if not afresh or debt.vmid in steered)
+        away = merge_recorded_guests(earlier, leaving)
         homes = {debt.vmid: debt.node for debt in away}
         changes = [
             changes_by_move(snapshot, guest, move.discs, move.storage_map, move.mode)

@@ -12,10 +12,12 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any
 
-from ...api.errors import Blocked, MobilityError, TaskFailed, TimedOut
+from ...api.errors import ApiError, Blocked, MobilityError, TaskFailed, TimedOut
+from ...common.ignoring import ignoring
 from ...common.quantity import format_short_list
 from ...model.cluster.resources import Guest
 from ...model.ha.manager import MOVING
+from ...model.ha.timing import HA_NOTICES_S
 from ...model.records.record import FAILBACK_OFF, MAINTENANCE_MODE, merge_recorded_guests
 from ...model.state import ClusterState
 from ...planning.guest_actions import guest_rows
@@ -66,14 +68,17 @@ class WayBack:
         """
         work, mode = self.work, self.request.mode
         loan = Loan(MAINTENANCE_MODE, work.subject)
-        if mode is None or not (mode.wanted or loan.flag in work.record.flags) or not work.released:
+        if mode is None or not work.released:
+            return
+        ends = mode.wanted or loan.flag in work.record.flags
+        if not ends and (gives_up or not loans_of_kind(work.record, FAILBACK_OFF)):
             return
         if not is_worth_waiting_for(work.subject, read_resources(work.session).nodes, self.report, gives_up=gives_up):
             return
         if not self.check:
             self._await_node(mode)
         now = replace(read_surroundings(work.records, [loan]), released=frozenset(work.released))
-        if not KINDS[MAINTENANCE_MODE].is_in_force(loan, now):
+        if not (ends and KINDS[MAINTENANCE_MODE].is_in_force(loan, now)):
             return
         now = with_ha_config(work.session, now)
         self.returning = [guest for guest in now.returning_to(work.subject) if guest.hastate not in MOVING]
@@ -126,11 +131,20 @@ class WayBack:
         """Wait for a node that reboots. It cannot be checked before."""
         session, name = self.work.session, self.work.subject
         until = session.clock.monotonic() + mode.timeout if mode.timeout else None
-        if not wait(lambda: find_node(read_resources(session), name).online, session.clock, until, _POLL, name):
-            raise TimedOut(
-                f"{name} is not online after {mode.timeout:g} s, so it stays in maintenance mode. Run this again when"
-                " it is back."
-            )
+
+        def answers() -> bool:
+            # The list of nodes shows a reboot late.
+            is_listed = find_node(read_resources(session), name).online
+            with ignoring(ApiError):
+                return is_listed and bool(session.get(f"/nodes/{name}/version"))
+            return False
+
+        if session.retry(answers):
+            return
+        if not wait(answers, session.clock, until, _POLL, name):
+            raise TimedOut(f"{name} is not online after {mode.timeout:g} s. Run this again when it is back.")
+        # Its storages, and its state in HA, follow.
+        session.clock.sleep(HA_NOTICES_S)
 
     def _read_state(self, guests: Sequence[Guest]) -> ClusterState:
         work = self.work
@@ -154,6 +168,10 @@ class WayBack:
         """Borrow the failback of the guests that HA must not bring back by itself, and return their resource IDs."""
         work, node = self.work, self.work.subject
         state = self._read_state(self.returning)
+        managed = [guest for guest in state.guests if guest.managed and guest.running]
+        is_balanced = state.options is not None and state.options.auto_rebalance
+        if is_balanced and not all(state.config(guest.vmid) for guest in managed):
+            state = self._read_state(managed)
         if fault := objection_to_balancing(state, node, self.request.policy.judge.accept):
             raise Blocked(f"{node} stays in maintenance mode, because HA's balancer would use it: {fault}.")
         objections = self._objections(state, self.returning)
@@ -168,7 +186,7 @@ class WayBack:
                 other_way = "" if may_borrow else ", or give the token the feature ha, so that it can turn failback off"
                 raise Blocked(
                     f"{node} stays in maintenance mode, because HA would migrate {guest.label} back:"
-                    f" {objections[guest.vmid]}. Change that{other_way}."
+                    f" {objections[guest.vmid]}. Fix or omit that{other_way}."
                 )
             self.report.say(f"  {guest.label}  is not left to HA: its failback is off until it has returned")
         if not self.check:

@@ -10,12 +10,17 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from ...api.errors import MobilityError
+from ...api.errors import Blocked, MobilityError
 from ...api.session import Session
+from ...model.records.record import MAINTENANCE_MODE
+from ...planning.loans.loan import Loan
+from ...planning.placement.plan import Fate
 from ...planning.placement.policy import Pinned
+from ...work.record import Records
 from ...work.report import Report
 from ..executor import maintenance
 from ..guest.closing import take_closing_look
+from ..loans.surroundings import read_surroundings
 from ..node.host import Host
 from . import drain
 from .maintenance_mode import with_switch
@@ -31,6 +36,7 @@ def leave_service(session: Session, request: DrainRequest, report: Report, *, ch
     host = mode.shell(session, request.node)
     foreseen = maintenance.run(session, wish, host, check=True)
     result = drain.run(session, replace(request, maintenance=True), report, check=check)
+    _require_kept_data_safe(session, request, result)
     if check:
         return result | {"changed": result["changed"] or foreseen["changed"]}
     try:
@@ -45,6 +51,26 @@ def leave_service(session: Session, request: DrainRequest, report: Report, *, ch
     if stuck := _still_running(session, request.node, switch):
         result |= {"empty": False, "in_the_way": list(dict.fromkeys([*result["in_the_way"], *stuck]))}
     return result
+
+
+def _require_kept_data_safe(session: Session, request: DrainRequest, result: dict[str, Any]) -> None:
+    """Refuse the mode if HA could take a guest that the drain leaves over data that a recovery keeps.
+
+    :raises Blocked: it could.
+    """
+    left = {row["vmid"] for row in result["left"] if row.get("fate") != Fate.STOP.value}.union(result["maintenance"])
+    if not left:
+        return
+    now = read_surroundings(Records(session, place=request.record), [Loan(MAINTENANCE_MODE, request.node)])
+    for guest in now.seen.guests:
+        is_exposed = guest.vmid in left and guest.managed and guest.running
+        for node in now.kept_elsewhere(guest) if is_exposed else ():
+            if node in now.online:
+                raise Blocked(
+                    f"In maintenance mode, HA could migrate {guest.label} to {node}, over the data that its recovery"
+                    f" keeps. End that recovery first, or set maintenance=false.",
+                    **result,
+                )
 
 
 def _still_running(session: Session, node: str, switch: dict[str, Any]) -> list[str]:

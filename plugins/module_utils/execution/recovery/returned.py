@@ -108,8 +108,8 @@ def reintegrate_node(run: Recovery) -> None:
     ready = _without_held_partners(
         run, [guest for guest in homeward if guest.vmid not in obstacles], chosen - obstacles.keys() - unsaved
     )
-    leaders = _partners_with_devices(run, ready)
-    _move_home(run, leaders)
+    leaders = _recovered_with_devices(run, ready)
+    _move_home(run, leaders, FORCED.id)
     _move_home(run, [guest for guest in ready if guest not in leaders])
     give_back_to_ha(run)
     left = {guest.vmid for guest in away if guest.vmid not in chosen or run.result.of(guest).problem}
@@ -190,24 +190,27 @@ def _without_held_partners(run: Recovery, guests: Sequence[Guest], free: Collect
     return found
 
 
-def _partners_with_devices(run: Recovery, guests: Sequence[Guest]) -> list[Guest]:
-    """Return the guests that have to lead their HA partners home: a consent does not cover those taken along."""
+def _recovered_with_devices(run: Recovery, guests: Sequence[Guest]) -> list[Guest]:
+    """Return those of the guests and their partners that HA has recovered with devices of the node.
+
+    They lead the way home, because the consent to their migration does not cover a guest that HA takes along.
+    """
     together = bundles(run.state.ha_rules)
-    sids = {sid for guest in guests for sid in together.get(guest.sid, ())}
-    partners = [guest for guest in run.state.guests if guest.sid in sids and guest.managed and guest.node != run.node]
-    stored = filter(None, (run.stored_guest(guest.vmid) for guest in partners))
+    sids = {sid for guest in guests for sid in together.get(guest.sid, [guest.sid])}
+    away = (guest for guest in run.state.guests if guest.sid in sids and guest.managed and guest.node != run.node)
+    by_ha = [guest for guest in away if guest.vmid not in run.record.homes]
+    stored = filter(None, (run.stored_guest(guest.vmid) for guest in by_ha))
     with_devices = {item.guest.vmid for item in run.read_configs(stored) if item.config.devices}
-    return [guest for guest in partners if guest.vmid in with_devices]
+    return [guest for guest in by_ha if guest.vmid in with_devices]
 
 
-def _move_home(run: Recovery, guests: Sequence[Guest]) -> None:
+def _move_home(run: Recovery, guests: Sequence[Guest], *accepted: str) -> None:
     if not guests:
         return
     request = replace(run.request.move, targets=(run.node,), timeout=run.request.timeout)
     request = replace(request, proofs=replace(request.proofs, inside=partial(run_inside, run)))
     # The cordon of this recovery only protects guests whose old disks are still in the way, and none of those moves.
-    # The devices of a guest that HA has recovered are those of this node.
-    accept = frozenset({CORDONED.id, FORCED.id})
+    accept = frozenset({CORDONED.id, *accepted})
     request = replace(request, accept=accept | _ENDED_BY_RELEASE if run.check else accept)
     if not run.check:
         run.require_lease()

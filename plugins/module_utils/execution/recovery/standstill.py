@@ -7,7 +7,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from dataclasses import replace
 
-from ...api.errors import MobilityError
+from ...api.errors import Blocked, MobilityError
 from ...common.quantity import format_short_list, join_with_and
 from ...model.cluster.resources import Guest
 from ...model.records.record import BALANCER_OFF, FAILBACK_OFF
@@ -27,17 +27,18 @@ def hold_ha_still(run: Recovery) -> None:
     """Borrow failback and HA's balancer. If that fails, so does the run, but only after it has started its guests."""
     sids = [guest.sid for guest in _guests_with_kept_data(run)]
     has_quorum = run.state.quorate is not False or run.result.needs_proof
+    run.unheld = ""
     if run.check or not sids or not has_quorum:
         return
     try:
-        _borrow_failback(run, sids)
+        broken = _borrow_failback(run, sids)
         _borrow_balancer(run)
+        if broken:
+            raise Blocked(f"HA accepts no change of {format_short_list(broken)} in the state error. Disable it first.")
     except NotOwner:
         raise
     except MobilityError as error:
         run.unheld = f"HA may overwrite what {run.node} wrote last, so keep it off and run this again: {error.message}"
-    else:
-        run.unheld = ""
     if run.lease is not None and run.lease.record.flags != run.record.flags:
         run.save(flags=tuple(sorted(run.lease.record.flags, key=lambda flag: (flag.kind, flag.subject))))
 
@@ -51,16 +52,18 @@ def _guests_with_kept_data(run: Recovery) -> list[Guest]:
     return [guest for guest in state.guests if guest.vmid in vmids and state.ha_resource(guest.sid)]
 
 
-def _borrow_failback(run: Recovery, sids: Collection[str]) -> None:
-    # HA neither migrates a resource in error, nor accepts a change of it.
+def _borrow_failback(run: Recovery, sids: Collection[str]) -> list[str]:
+    """Turn failback off, and return those of the resources for which their state ``error`` prevents that."""
     seen = run.session.retry(lambda: read_resources(run.session))
     broken = {guest.sid for guest in seen.guests if guest.hastate == "error"}
-    loans = [loan for loan in failback_loans(run.session, sids) if loan.detail or loan.subject not in broken]
+    wanted = failback_loans(run.session, sids)
+    loans = [loan for loan in wanted if loan.detail or loan.subject not in broken]
     borrow_failback(run.lender, loans)
     held = {loan.subject for loan in loans}
     resources = (replace(one, failback=False) if one.sid in held else one for one in run.state.ha_resources)
     run.state = replace(run.state, ha_resources=tuple(resources))
     run.result.changed |= bool(loans)
+    return [loan.subject for loan in wanted if loan.subject in sids and loan.subject not in held]
 
 
 def _borrow_balancer(run: Recovery) -> None:

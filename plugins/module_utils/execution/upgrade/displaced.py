@@ -10,6 +10,7 @@ from ...api.errors import TaskFailed
 from ...api.task_list import MIGRATIONS, guest_history
 from ...common.quantity import format_short_list, singular_or_plural
 from ...model.cluster.resources import Guest
+from ...model.records import recovery
 from .request import GUESTS_CHECK
 from .run import UpgradeRun
 
@@ -30,7 +31,10 @@ def displaced_stayers(run: UpgradeRun, name: str) -> dict[int, Guest]:
         history = run.session.retry(partial(guest_history, run.session, guest.vmid, name))
         if not history.of_type(*MIGRATIONS).on_node(name).since(run.progress.round_began).succeeded():
             found[guest.vmid] = guest
-    return found
+    # A recovery brings its own guests home, and may have to wait for the end of the upgrade.
+    records = run.session.retry(run.task.records.all) if found else ()
+    recovered = {debt.vmid for record in records if record.kind == recovery.KIND for debt in record.away}
+    return {vmid: guest for vmid, guest in found.items() if vmid not in recovered}
 
 
 def require_stayers_in_place(run: UpgradeRun, name: str) -> None:

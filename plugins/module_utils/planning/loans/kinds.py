@@ -275,7 +275,10 @@ class Failback(LoanKind):
         guest = now.guest(loan.subject)
         if guest is None:
             return None
-        if guest.node not in now.online and guest.node not in now.out_of_service:
+        if keeping := now.kept_elsewhere(guest):
+            return _keeps_data(keeping[0])
+        home = now.drained_from.get((loan.node, guest.vmid), guest.node) if loan.work == "drain" else guest.node
+        if guest.node == home and home not in now.online and home not in now.out_of_service:
             # Such a member of a group is where it was before the work.
             return None
         if objection := _not_at_rest(guest, now):
@@ -283,13 +286,10 @@ class Failback(LoanKind):
         if guest.hastate == "error":
             # HA accepts no change of such a resource but the state "disabled".
             return Objection(f"{guest.label} is in the HA state error", "you have disabled and repaired it")
-        if keeping := now.kept_elsewhere(guest):
-            return _keeps_data(keeping[0])
         targets = now.failback_targets(guest)
         if unfit := sorted(targets & now.out_of_service):
             return _unproven(unfit[0])
-        home = now.drained_from.get(guest.vmid, guest.node)
-        if loan.work == "drain" and home != guest.node:
+        if home != guest.node:
             # HA does not count a node that is off or in maintenance mode, but would as soon as it is back.
             targets = frozenset([home])
         if targets and not now.is_ending:

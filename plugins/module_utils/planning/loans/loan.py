@@ -86,7 +86,7 @@ def loans_of(record: WorkRecord) -> list[Loan]:
         flags = tuple(flag for flag in flags if flag.kind not in _IN_PROGRESS_OF_UPGRADE)
         with ignoring(Malformed):
             found += loans_of_nodes(from_record(record.data).nodes)
-    node = record.subject if record.kind == "recovery" else ""
+    node = record.subject if record.kind in ("recovery", "drain") else ""
     for flag in flags:
         if flag.kind in _STORED and (match := re.fullmatch(_STORED[flag.kind], flag.subject, re.ASCII)):
             found.append(Loan(flag.kind, match[1], match[2] or "", work=record.kind, node=node))

@@ -69,9 +69,10 @@ class Surroundings:
         return bundles(self.rules)
 
     @cached_property
-    def drained_from(self) -> dict[int, str]:
-        """The node to which a drain has to bring each guest back, by VMID."""
-        return {debt.vmid: debt.node for record in self.records if record.kind == "drain" for debt in record.away}
+    def drained_from(self) -> dict[tuple[str, int], str]:
+        """The node to which a drain has to bring a guest back, by the subject of the drain and the VMID."""
+        drains = (record for record in self.records if record.kind == "drain")
+        return {(record.subject, debt.vmid): debt.node for record in drains for debt in record.away}
 
     def rules_of(self, guest: Guest) -> list[HaRule]:
         return self._rules.get(guest.sid, [])

@@ -164,6 +164,8 @@ class ReturnOrder:
     def _objection(self, guest: Guest, group: Group, target: str) -> str:
         """Return why the guest cannot go to the node, whoever leaves it; empty if it may."""
         if not {other.vmid for other in group}.issuperset(self.affinity.unit(guest.vmid)):
+            if excluded := self.policy.exclude.intersection(self.affinity.unit(guest.vmid)):
+                return f"HA would take {min(excluded)} along, which is excluded"
             return "guests that belong together were on different nodes before"
         if not (node := find_node(self.state, target)).online:
             return f"{target} is {node.status}"
