@@ -16,6 +16,10 @@ bugfixes:
     partner back, and the upgrade failed halfway.
   - rolling_upgrade - from 8.4 to 9, let a return against the priorities of a ``nofailback`` group wait for the last
     node. The upgrade failed halfway.
+  - rolling_upgrade - turn ``ha-auto-rebalance`` off for the whole upgrade. The balancer could take the place to which a
+    guest was just migrating, and the upgrade failed halfway.
+  - rolling_upgrade - ask for the start of HA-managed guests right after their freeze. A needless pause of 12 s
+    lengthened the time in which a power cut leaves them off.
   - rolling_upgrade - fail and name a guest that was to stay, if HA has recovered it on another node. The run ended
     without an error, with a VM away from its device.
   - rolling_upgrade, node_restart - name a guest's second copy with both nodes. The advice was to migrate the guest.

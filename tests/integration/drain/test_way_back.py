@@ -225,3 +225,12 @@ def test_a_mode_without_a_record_only_ends_on_request(release):
     assert is_in_maintenance(lab)
     assert role(lab, "returned", maintenance=True)["changed"]
     assert_as_before(lab)
+
+
+def test_a_guest_that_two_drains_have_migrated_gets_its_failback_at_home():
+    lab = drained({100: ONE_REPLICA | {"replicate": ["pve2", "pve3"]}}, nodes=["pve1", "pve2", "pve3", "pve4"])
+    second = places(lab)[100]
+    succeeds(lab, "drain", node=second, to=[node for node in ("pve2", "pve3") if node != second])
+    role(lab, "returned")
+    succeeds(lab, "drain", node=second, state="returned")
+    assert_as_before(lab)

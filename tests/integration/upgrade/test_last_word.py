@@ -111,3 +111,16 @@ def test_the_way_home_fills_no_node():
     lab = start(guests, node_defaults={"release": 9.1, "upgrade": 9.2, "memory": "32G"})
     text = upgrade(lab, nodes=[], check=True).text
     assert int(text.partition("Peak memory: ")[2].split()[0]) <= 90
+
+
+def test_the_balancer_is_off_between_the_nodes_but_not_in_a_pause():
+    crs = {"ha": "static", "ha-auto-rebalance": 1}
+    lab = start({100: {}}, node_defaults={"release": 9.2, "upgrade": 9.3}, datacenter={"crs": crs})
+    seen = []
+
+    def look(step, _node):
+        if step == "begin_round":
+            seen.append("ha-auto-rebalance=1" in lab.cluster.options()["crs"])
+
+    assert upgrade(lab, nodes=[], max_nodes=2, before_step=look).error == ""
+    assert seen[:2] == [True, False] and "ha-auto-rebalance=1" in lab.cluster.options()["crs"]

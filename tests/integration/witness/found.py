@@ -62,5 +62,6 @@ DRAWN = {
     (16, "drain"): "restarted",
     (26, "recovery"): "",
     (98, "drain"): "",
+    (128, "upgrade"): "",
 }
 """The runs on drawn clusters that have found a fault, with the harm of release 1.7.0 if it shows there."""

@@ -3,6 +3,7 @@
 """Which VMs have a way off their node without a shutdown, as the lab's own HA rules and jobs say."""
 
 from pve_lab.guests.replication.jobs import jobs
+from pve_lab.ha.rules import TOGETHER, all_rules
 from tests.integration.witness.goals import config, disks
 
 
@@ -12,12 +13,23 @@ def live_vms(cluster):
     found = set()
     for vmid, entry in cluster.fs.vmlist.items():
         sid = cluster.ha.sid(entry)
-        bundle = {sid, *rules.together.get(sid, ())}
+        bundle = _tied_to(cluster, sid)
         targets = set(rules.places.get(sid, cluster.nodes)) - {entry.node}
         for member in bundle:
             targets &= _nodes_that_can_run(cluster, int(member.partition(":")[2]))
         if entry.type == "qemu" and len(targets) > len(rules.apart.get(sid, ())):
             found.add(vmid)
+    return found
+
+
+def _tied_to(cluster, sid):
+    """Return a resource with all that a chain of positive rules keeps together with it."""
+    ties = [
+        rule.resources for rule in all_rules(cluster).values() if (rule.type, rule.affinity) == (TOGETHER, "positive")
+    ]
+    found = {sid}
+    for _link in ties:
+        found = found.union(*(tie for tie in ties if tie & found))
     return found
 
 

@@ -24,11 +24,11 @@ from ..locate import read_resources
 from .lender import Lender
 
 
-def pause_balancer(lender: Lender) -> list[str]:
+def pause_balancer(lender: Lender, wanted: Collection[str] = BALANCER_KEYS) -> list[str]:
     """Record and turn off what makes HA migrate guests to the emptiest node. Return the keys that were on."""
     node = _newest_node(lender)
     crs = _read_crs(lender, node)
-    keys = [key for key in BALANCER_KEYS if parse_bool(crs.get(key))]
+    keys = [key for key in wanted if parse_bool(crs.get(key))]
     if keys:
         lender.record(Loan(BALANCER_OFF, key) for key in keys)
         _write_crs(lender, node, crs | dict.fromkeys(keys, "0"))

@@ -81,6 +81,7 @@ def _give_back_the_rest(run: UpgradeRun) -> None:
 
     :raises Blocked: an HA rule stays disabled.
     """
+    loans.give_back(run, [BALANCER_OFF], is_ending=True)
     returns = loans.give_back(run)
     for item in returns.owed:
         if item.loans[0].kind == RULE_DISABLED:
@@ -155,6 +156,8 @@ def close(task: UpgradeTask, began: int) -> dict[str, Any]:
     if not (progress.complete or has_failed_before):
         why_closed = window_of(run.task, began).closed(len(journal["started"]), run.task.records.now())
         if why_closed and not progress.open:
+            with ignoring(ApiError):
+                loans.give_back(run, [BALANCER_OFF], is_ending=True, tolerant=True)
             journal["paused"] = (
                 f"All nodes are in service; {why_closed}. Run this again to upgrade {format_short_list(waiting, 10)}."
             )

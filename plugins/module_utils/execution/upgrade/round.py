@@ -87,6 +87,7 @@ def drain_round(run: UpgradeRun) -> None:
                     drain_hooks.mark_after_drain_due(run, name, drain_hooks.planned_guest_actions(run, name))
                     run.save()
             if emptied:
+                service.hold_balancer_for_run(run, emptied[0])
                 # Guests first, maintenance mode second: what the HA manager moves on its own comes back.
                 moves.drain_nodes(run, emptied, plan)
                 service.take_out_of_service(run, emptied)

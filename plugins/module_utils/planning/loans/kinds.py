@@ -30,7 +30,7 @@ from ...model.records.record import (
 )
 from ...model.records.recovery import holding_recovery_node, recover_node_command
 from ..placement.relaxing import members_sharing_a_node
-from .loan import Loan
+from .loan import AUTO_REBALANCE, Loan
 from .surroundings import Surroundings
 
 WHOLE_CEPH = "cluster"
@@ -223,7 +223,11 @@ class Balancer(LoanKind):
             if guest.managed and (keeping := now.kept_elsewhere(guest)):
                 return _keeps_data(keeping[0])
         exposed = [name for name in sorted(now.out_of_service) if not now.ha_nodes[name].requested]
-        return _unproven(exposed[0]) if exposed else None
+        if exposed:
+            return _unproven(exposed[0])
+        if (loan.work, loan.subject) == ("upgrade", AUTO_REBALANCE) and not now.is_ending:
+            return Objection("it would cross the migrations of the upgrade", "the upgrade has ended")
+        return None
 
     def advice(self, loans: Sequence[Loan], now: Surroundings) -> dict[str, str]:
         keys = [loan.subject for loan in loans]

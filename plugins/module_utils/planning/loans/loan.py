@@ -26,7 +26,8 @@ from ...model.records.record import (
 )
 from ..upgrade.progress import NodeProgress, from_record
 
-BALANCER_KEYS = ("ha-auto-rebalance", "ha-rebalance-on-start")
+AUTO_REBALANCE = "ha-auto-rebalance"
+BALANCER_KEYS = (AUTO_REBALANCE, "ha-rebalance-on-start")
 """The keys of the datacenter option ``crs`` with which HA migrates guests to the emptiest node."""
 _NAME = r"[A-Za-z0-9][\w.-]*"
 _SID = r"(?:vm|ct):\d+"
