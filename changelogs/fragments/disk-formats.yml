@@ -5,7 +5,7 @@ bugfixes:
   - >-
     move_disk - also convert a TPM state to ``format``, from qemu-server 9.0.26 on. A Windows 11 VM could take no
     snapshots after its move to NFS or a directory. With ``disk=all``, a running VM whose TPM state is already on the
-    storage only gets a warning.
+    storage only gets a warning, and so does each VM while another node is older.
   - >-
     move_disk, drain_storage - keep a cloud-init drive raw on LVM with volume chains. Its move failed as qcow2.
   - >-

@@ -82,3 +82,23 @@ def test_a_running_snapshot_is_named_and_only_a_stale_lock_is_to_be_removed():
     result = task(lab, "move_disk", **TO_QCOW2)
     assert ":qmsnapshot:" in result["failure"]["task"] and "qm unlock" not in result["msg"]
     assert "qm unlock" in fails(windows(lock="snapshot"), "move_disk", **TO_QCOW2)
+
+
+@pytest.mark.parametrize(
+    ("other", "is_up", "disk", "converts"),
+    [
+        ("8.4", True, "all", False),
+        ("8.4", True, "tpmstate0", True),
+        ("9.1", True, "all", True),
+        ("9.1", False, "all", True),
+    ],
+)
+def test_a_tpm_state_stays_raw_for_an_older_node_unless_it_is_named(other, is_up, disk, converts):
+    guest = {"node": "pve1", "disk": "shared:2G", "tpm": "local-zfs", "running": False}
+    lab = Lab.from_dict({"nodes": {"pve1": {}, "pve2": {}, "pve3": {"release": other}}, "guests": {100: guest}})
+    lab.advance(60)
+    if not is_up:
+        lab.cluster.power_off(lab.cluster.nodes["pve3"])
+    result = succeeds(lab, "move_disk", features=["everyday"], **TO_QCOW2 | {"disk": disk})
+    assert (".qcow2" in lab.get("/nodes/pve1/qemu/100/config")["tpmstate0"]) is converts
+    assert any("pve3 could not start" in text for text in result["warnings"]) is not converts

@@ -8,11 +8,14 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from ...api import read
+from ...api.errors import ApiError
 from ...api.session import Session
 from ...checks.snapshot_support import TPM_FORMATS_SINCE
+from ...common.ignoring import ignoring
 from ...model.cluster.resources import Guest
 from ...model.software.release import format_version
 from ...model.storage.disk import Disk, DiskKind
+from ..locate import read_resources
 from .facts import qemu_server_version, release_of
 from .request import DiskRequest
 
@@ -58,13 +61,34 @@ def _why_tpm_keeps_format(
             )
     if request.format == "raw":
         return ""
-    release = release_of(session, guest.node)
+    is_able = _takes_tpm_formats(session, guest.node)
+    if is_able is None:
+        return f"it is unknown whether {guest.node} has {needed} or later. Grant Sys.Audit on /nodes/{guest.node}"
+    if not is_able:
+        return f"a TPM state can only be raw before {needed}. Upgrade {guest.node}, and run this again"
+    if not request.disks and disk.format == "raw" and (older := _find_older_node(session)):
+        return (
+            f"{older} could not start the VM otherwise. Upgrade it to {needed} or later, or convert it anyway with"
+            f" disk: {disk.key}"
+        )
+    return ""
+
+
+def _takes_tpm_formats(session: Session, node: str) -> bool | None:
+    """Return whether a node can use a TPM state that is not raw; None if that is unknown."""
+    release = release_of(session, node)
+    if release < (9, 0):
+        return False
     if release >= (9, 1):
-        return ""
-    if release >= (9, 0):
-        version = qemu_server_version(session, guest.node)
-        if not version:
-            return f"it is unknown whether {guest.node} has {needed} or later. Grant Sys.Audit on /nodes/{guest.node}"
-        if version >= TPM_FORMATS_SINCE:
-            return ""
-    return f"a TPM state can only be raw before {needed}. Upgrade {guest.node}, and run this again"
+        return True
+    version = qemu_server_version(session, node)
+    return version >= TPM_FORMATS_SINCE if version else None
+
+
+def _find_older_node(session: Session) -> str | None:
+    """Return a node that is known to need a raw TPM state. A migration or HA may bring the VM there."""
+    for node in read_resources(session, fresh=60.0).nodes:
+        with ignoring(ApiError):
+            if node.online and _takes_tpm_formats(session, node.name) is False:
+                return node.name
+    return None
