@@ -104,7 +104,9 @@ def _is_awaited(job: Mapping[str, Any], params: Mapping[str, Any]) -> bool:
     """Return whether the options ask for a removal, run or copy of this job that is still to come."""
     wanted = params["replicas"] if params["state"] == "present" else None
     superfluous = wanted and job["target"] not in wanted
-    incomplete = not job["last_sync"] or job["complete"] is False
+    # No run brings a boot disk that the job skips.
+    lacks_only_skipped = any(disk["boot"] for disk in job["skipped"]) and not job["missing"]
+    incomplete = not job["last_sync"] or (job["complete"] is False and not lacks_only_skipped)
     awaits_copy = (params["wait_for_sync"] and incomplete) or (params["repair"] and (incomplete or job["cause"]))
     return bool(job["removing"] or superfluous or params["sync_now"] or awaits_copy)
 
