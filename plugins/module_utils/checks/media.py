@@ -31,7 +31,7 @@ CLOUDINIT_NAME = Kind(
 
 
 def check_local_media(move: MoveFacts) -> Iterator[Finding]:
-    """Report local media, which block every move."""
+    """Report local media, which block a move. A stopped VM may take along an ISO that is marked as shared."""
     for disk in move.local_disks:
         # For a migration, Proxmox VE goes by this part of the name alone.
         if not disk.cdrom or re.search(r"vm-\d+-cloudinit", disk.volid):
@@ -41,8 +41,10 @@ def check_local_media(move: MoveFacts) -> Iterator[Finding]:
             what = f"{drive} of {move.guest.label} uses the physical CD drive of {move.guest.node}"
         else:
             what = f"{drive} holds {disk.volid}, which is on a local storage of {move.guest.node}"
+        severity = None
         if move.config is not None and move.config.lacks_iso_on(move.target.name, disk.volid):
             what += f" ({disk.storage} is marked as shared, but {move.target.name} does not have that file)"
+            severity = None if move.needs_qemu else Severity.WARN
         remedy = f"eject it ({drive}: none), or use an image on shared storage"
         if move.eject and move.config is not None and (why := why_disc_stays(move.config, drive)):
             what += f", and stays in: {why}"
@@ -63,6 +65,7 @@ def check_local_media(move: MoveFacts) -> Iterator[Finding]:
         yield LOCAL_MEDIA.found(
             what,
             remedy,
+            severity=severity,
             **evidence,
             node=move.guest.node,
             storage=disk.storage if disk.volid != "cdrom" else None,

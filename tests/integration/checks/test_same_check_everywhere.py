@@ -92,3 +92,15 @@ def test_an_iso_on_a_directory_that_is_only_marked_as_shared_is_local_where_it_i
     assert task(lab, "migrate", guest="100", target="pve2", accept=["local-media"])["failure"]["kind"] == "task_failed"
     assert succeeds(lab, "migrate", guest="100", target="pve3", check=True)["changed"]
     assert list(succeeds(lab, "migrate", guest="100", target="pve2", eject=True)["ejected"]) == ["ide2"]
+
+
+@pytest.mark.parametrize("marked", [False, True])
+def test_a_stopped_vm_takes_an_unshared_iso_along_where_proxmox_ve_allows_it(marked):
+    guest = {"node": "pve1", "disk": "shared:2G", "iso": "local:iso/tools.iso", "running": False}
+    lab = Lab.from_dict({"nodes": NODES, "guests": {100: guest}})
+    lab.put("/storage/local", {"shared": int(marked)})
+    lab.advance(60)
+    assert "cannot start elsewhere" in str(succeeds(lab, "failover_info")["guests"])
+    result = task(lab, "migrate", guest="100", target="pve2")
+    assert "local-media" in str(result["findings"] if marked else result["msg"])
+    assert lab.cluster.guest(100).node == ("pve2" if marked else "pve1")
