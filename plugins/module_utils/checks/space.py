@@ -174,10 +174,11 @@ def check_snapshot_space(
             commands = [f"zfs set refreservation=none {shlex.quote(dataset)}" for dataset in thick]
             # Without a shell, volumes are taken to be as their storage makes them.
             commands.append(f"pvesm set {name} --sparse 1")
+            margin = f", and {headroom:g} % should stay free" if needed <= status.avail else ""
             yield SOURCE.found(
                 f"storage {name} on {route.source} has {format_size(status.avail)} free, up to {format_size(needed)}"
                 f" needed for the snapshot from which {', '.join(keys)} of {guest.label} is sent, because a thick"
-                " volume reserves its data again",
+                f" volume reserves its data again{margin}",
                 f"free space on {route.source}, or make the volumes and the storage thin: run there"
                 f" {' && '.join(commands)}",
                 guest=guest.vmid,
@@ -192,15 +193,19 @@ def check_snapshot_space(
 def stays_thick_finding(storage: str, node: str, pool: str, names: list[str], *, certain: bool) -> Finding:
     """Return the finding for the volumes that a storage has from before it became ``sparse``.
 
+    :param names: the volumes; none if the node could not list them.
     :param certain: whether their reservations were read.
     """
-    stay = singular_or_plural(names, "stays", "stay")
     doubt = "" if certain else ", unless made thin by hand"
-    dataset = shlex.quote(f"{pool}/{names[0]}")
+    which = f"those on {node}, which could not be listed, stay"
+    dataset = shlex.quote(f"{pool}/VOLUME")
+    if names:
+        which = f"{format_short_list(names)} on {node} {singular_or_plural(names, 'stays', 'stay')}"
+        dataset = shlex.quote(f"{pool}/{names[0]}")
     return finding(
         Severity.WARN,
         "volumes-stay-thick",
-        f"sparse only applies to new volumes of {storage}, so {format_short_list(names)} on {node} {stay} thick{doubt}",
+        f"sparse only applies to new volumes of {storage}, so {which} thick{doubt}",
         f"to make a volume thin, remove its reservation on {node} (`zfs set refreservation=none {dataset}`)",
         node=node,
         storage=storage,

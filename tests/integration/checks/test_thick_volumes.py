@@ -83,3 +83,17 @@ def test_the_printed_command_makes_a_volume_thin():
     (warning,) = succeeds(lab, "zfs_storage", check=True, **SPARSE)["warnings"]
     sh(lab, "pve1", warning.split("`")[1])
     assert not succeeds(lab, "zfs_storage", **SPARSE)["warnings"]
+
+
+def test_a_node_that_cannot_list_its_volumes_may_have_thick_ones():
+    fault = {"match": {"path": "pve2/storage/tank/content"}, "effect": {"status": 500, "reason": "no luck"}}
+    tank = {"type": "zfspool", "pool": "tank", "thin": False}
+    lab = Lab.from_dict({"nodes": ["pve1", "pve2"], "storages": {"tank": tank}, "faults": [fault]})
+    lab.advance(60)
+    (warning,) = succeeds(lab, "zfs_storage", shells=False, **SPARSE)["warnings"]
+    assert "pve2" in warning and "could not be listed" in warning
+
+
+def test_a_snapshot_that_fits_is_said_to_take_the_headroom():
+    (warning,) = succeeds(start(500, source_gib=346), "replication_job", **TO_PVE2)["warnings"]
+    assert "% should stay free" in warning

@@ -13,7 +13,7 @@ from ...model.storage.disk import volume_name
 from ...model.storage.zfs_storage import StorageChange
 from ..snapshot.reader import Reader
 from ..zfs.reservations import read_zvols
-from .zfs_nodes import read_volumes
+from .zfs_nodes import VOLUMES, read_volumes
 
 
 def thick_volume_findings(session: Session, change: StorageChange, nodes: Sequence[str]) -> Iterator[Finding]:
@@ -26,6 +26,7 @@ def thick_volume_findings(session: Session, change: StorageChange, nodes: Sequen
     zvols = read_zvols(session, nodes)
     with Reader(session) as reader:
         listed = read_volumes(reader, change.id, [node for node in nodes if node not in zvols])
+        unread = reader.reasons(VOLUMES)
     for node in nodes:
         if node in zvols:
             paths = [name.rpartition("/") for name, space in zvols[node].items() if space.reserved]
@@ -33,5 +34,5 @@ def thick_volume_findings(session: Session, change: StorageChange, nodes: Sequen
         else:
             # Proxmox VE reserves nothing for containers and linked clones.
             names = [volume_name(item.volid) for item in listed[node] if item.format == "raw" and not item.parent]
-        if names:
+        if names or node in unread:
             yield stays_thick_finding(change.id, node, pool, sorted(names), certain=node in zvols)
