@@ -4,8 +4,9 @@
 
 import pytest
 
-from tests.helpers.by_token import succeeds, task
+from tests.helpers.by_token import session_of, succeeds, task
 from tests.helpers.client import Lab
+from tests.helpers.recovery_case import kill, recover
 from tests.helpers.upgrade_job import Job
 from tests.helpers.wire import connected, scratch
 
@@ -84,3 +85,11 @@ def test_an_upgrade_migrates_vms_with_huge_pages_live():
     assert not job.error
     assert [lab.cluster.guest(vmid).node for vmid in guests] == list(nodes)
     assert not [row for node in nodes for row in lab.get(f"/nodes/{node}/tasks") if row["type"] == "qmshutdown"]
+
+
+@pytest.mark.parametrize(
+    ("guest", "state"), [(HUGE, "planned"), (VM | {"memory": "20G", "memory_used": "20G"}, "blocked")]
+)
+def test_a_recovery_gives_reserved_huge_pages_only_to_a_vm_that_can_use_them(guest, state):
+    lab = kill(start({100: guest}, {"pve1": {}, "pve2": {"hugepages": "48G"}, "pve3": {"memory": "4G"}}))
+    assert recover(lab, check=True, session=session_of(lab))["guests"][0]["state"] == state

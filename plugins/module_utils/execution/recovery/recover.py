@@ -29,6 +29,7 @@ from ..locate import read_resources
 from ..move.policy import resolve_placement
 from ..node.last_seen import died_at, were_running
 from ..power.in_order import start_in_turn
+from ..snapshot.huge_pages import with_huge_pages
 from ..snapshot.networks import with_network_evidence
 from . import holds
 from .backups import report_newest_backups
@@ -271,6 +272,10 @@ def _plan_rescues(
         state = replace(state, guest_configs=read_state(run.session, "guest_configs").guest_configs)
     bridges = {nic.bridge for item in items for nic in item.config.nics if nic.bridge}
     state = with_network_evidence(run.session, state, bridges=bridges)
+    to_start = [replace(item.guest, status="running") for item in items if item.start]
+    state = replace(
+        state, node_facts=with_huge_pages(run.session, state.node_facts, to_start, (item.config for item in items))
+    )
     placement = resolve_placement(request.policy, state.guests, state.nodes, lenient=True).judge.placement
     planner = RescuePlanner(
         state=replace(state, guests=tuple(starting.get(guest.vmid, guest) for guest in state.guests)),
