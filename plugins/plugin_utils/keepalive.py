@@ -43,7 +43,8 @@ def keep_alive(connection: Any) -> None:
 def _is_configured(arguments: str) -> bool:
     """Return whether the configuration files of SSH set an interval. ``-G`` only prints the settings."""
     with ignoring(OSError, ValueError, subprocess.TimeoutExpired):
-        command = ["ssh", "-G", *shlex.split(arguments)]
+        # In batch mode, Debian's SSH has a default of five minutes, which the user has not chosen.
+        command = ["ssh", "-G", "-o", "BatchMode=no", *shlex.split(arguments)]
         shown = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, timeout=30, check=False)
         return re.search(rb"^serveraliveinterval [1-9]", shown.stdout, re.MULTILINE) is not None
     return False

@@ -80,7 +80,12 @@ def test_an_untrusted_certificate_is_reported_although_the_node_lacks_proxmoxer(
 
 @pytest.mark.parametrize(
     ("arguments", "config", "intervals"),
-    [("", "", ["15"]), ("-o ServerAliveInterval=0", "", ["0"]), ("", "ServerAliveInterval 40", [])],
+    [
+        ("", "", ["15"]),
+        ("-o ServerAliveInterval=0", "", ["0"]),
+        ("", "ServerAliveInterval 40", []),
+        ("", "BatchMode yes", ["15"]),
+    ],
 )
 def test_ssh_gets_a_keepalive_and_a_connection_for_it_unless_the_user_has_one(
     sites, tmp_path, arguments, config, intervals
