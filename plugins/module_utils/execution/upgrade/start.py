@@ -96,7 +96,7 @@ def gather_role_facts(task: UpgradeTask) -> dict[str, Any]:
     skip_reason = ""
     if found is not None and task.request.batch is not None:
         skip_reason = reason_to_wait(task.request.batch, found.progress)
-        waiting = [name for name in waiting if name in selected]
+        waiting = [name for name in waiting if name in selected] + _joining_nodes(task, found.progress)
         nodes = selected
     needs = task.request.policy(choices, task.request.needs).needs
     idle = {name for name, row in needs.items() if not (row.upgrade or row.reboot)}
@@ -114,6 +114,12 @@ def gather_role_facts(task: UpgradeTask) -> dict[str, Any]:
         "reboot": "always" if choices.restart_only else choices.reboot.value,
         "packages": "inspected" if choices.restart_only else "checked",
     }
+
+
+def _joining_nodes(task: UpgradeTask, earlier: UpgradeProgress) -> list[str]:
+    """Return the nodes of the play's batch that the upgrade which it resumes does not have."""
+    batch = task.request.batch
+    return [name for name in batch.nodes if name not in earlier.nodes] if batch else []
 
 
 def resume(task: UpgradeTask, operator: Operator) -> dict[str, Any]:
@@ -159,9 +165,10 @@ def check(task: UpgradeTask) -> dict[str, Any]:
     """Fail unless the cluster can run without a node. Return the versions that each node has to get."""
     refuse_other_work(task)
     found = _find_with_versions(task)
+    joining = _joining_nodes(task, found.progress) if found else []
     # After the last node, none leaves any more. A cluster that has lost a node may not be able to spare another.
-    if found is None or not found.progress.all_done:
-        chosen = found.progress.waiting if found else task.request.choices.nodes
+    if found is None or joining or not found.progress.all_done:
+        chosen = found.progress.waiting + joining if found else task.request.choices.nodes
         require_ready(task, ALL_BUT_CEPH, without=in_maintenance_by_operator(task, chosen) if len(chosen) == 1 else ())
     progress = (found or _new_upgrade(task)).progress
     roles.warn_of_roles_at_risk(task, major=progress.choices.major)
@@ -355,6 +362,7 @@ def _needs_for_planner(
     if earlier is not None:
         wanted = {name: row for name, row in wanted.items() if name not in earlier.removed}
         waiting = {name for name, node in earlier.nodes.items() if node.step is not NodeStep.DONE}
+        waiting.update(_joining_nodes(task, earlier))
         for name in {node.name for node in state.nodes} - waiting:
             wanted[name] = {"upgrade": False, "reboot": False, "why": "it is not part of this upgrade"}
         for name, vms in effect.old_vms(task, set(earlier.renew) - waiting).items():
