@@ -53,10 +53,9 @@ class ActionModule(InventoryAction):
 
     def _choose_leader(self, role: str) -> str:
         request = self._request(role)
-        leader = self._host if request is None else claim(self._key("request", request), self._host)
-        while request is not None and leader not in self._vars["ansible_play_batch"]:
-            # That host has worked for an earlier batch of serial.
-            leader = claim(self._key("request", request, leader), self._host)
+        # Each batch of serial has its own leader. ansible_play_batch lacks the failed hosts, which still run "always".
+        batch = sorted(host.name for host in self._task.get_variable_manager()._inventory.get_hosts())
+        leader = self._host if request is None else claim(self._key("request", request, *batch), self._host)
         return claim(self._key("leader", self._host), leader)
 
     def _request(self, role: str) -> str | None:
