@@ -38,7 +38,7 @@ from ..plugin_utils.run_marks import read_note, write_note
 from ..plugin_utils.task_files import require_loadable
 from ..plugin_utils.upgrade_output import UpgradeTerminal
 from ..plugin_utils.upgrade_results import parts_of_round, result_of_host, upgraded_nodes
-from ..plugin_utils.upgrade_series import Series, confined_to
+from ..plugin_utils.upgrade_series import Series, aim_of, confined_to
 from ..plugin_utils.versions_file import read_versions_file, write_versions_file
 from .upgrade_report import without_secrets
 
@@ -96,7 +96,7 @@ class ActionModule(InventoryAction):
             series.has_failed = False
             if not play.is_partial or variables["nodes"] or variables["state"] == "abandoned":
                 return found | self._step(call, variables)
-            batch = series.begin(play)
+            batch = series.begin(play, aim_of(variables))
             found["batch"] = serialize(batch)
             if reason := series.reason_to_skip(variables["max_nodes"]):
                 return found | {"left_alone": reason}
@@ -138,7 +138,7 @@ class ActionModule(InventoryAction):
             check=call.check,
         )
         if step == "complete" and task.request.batch is not None:
-            self._hand_on(task)
+            self._hand_on(task, variables)
         result = run_step(task, terminal, {**call.params, "why": without_secrets(call.params["why"] or "")})
         if step == "begin_round":
             listed = self._vars[f"{PREFIX}round_steps"]
@@ -153,12 +153,12 @@ class ActionModule(InventoryAction):
                         call.report.say(text, colour)
         return {"changed": False, **result}
 
-    def _hand_on(self, task: UpgradeTask) -> None:
+    def _hand_on(self, task: UpgradeTask, variables: Mapping[str, Any]) -> None:
         """Keep for later batches what a whole upgrade would keep in its record."""
         record = task.record()
         if record is not None and task.owns(record):
             with self._series() as series:
-                series.versions = progress_of(record).versions
+                series.versions[aim_of(variables)] = progress_of(record).versions
                 series.memory_mib |= record.memory_mib
 
     def _result_of_role(self) -> dict[str, Any]:

@@ -98,10 +98,10 @@ class InventoryShell:
         avoided = {host for node in others for host in self._fitting(session, node)}
         fitting = (host for node in nodes if node not in others for host in self._fitting(session, node))
         hosts = [host for host in dict.fromkeys([*fitting, *self._group]) if host not in avoided]
-        answering = (host for host in hosts if self._node_of(session, host) not in (None, *others))
+        answering = (host for host in hosts if self.node_of(session, host) not in (None, *others))
         return next(answering, next(iter(hosts), "localhost"))
 
-    def _node_of(self, session: Session, host: str) -> str | None:
+    def node_of(self, session: Session, host: str) -> str | None:
         """Return the node of this cluster that a host is, None if it is none or does not answer."""
         if (session, host) not in self._nodes:
             self._nodes[session, host] = None
@@ -159,7 +159,7 @@ class InventoryShell:
                     return found
         if not tried:
             for host in [*self._group, *self._api_hosts]:
-                if self._node_of(session, host) == node:
+                if self.node_of(session, host) == node:
                     return self.log_in(session, host)
         raise problem
 

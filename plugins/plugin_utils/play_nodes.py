@@ -52,12 +52,17 @@ def read_play_nodes(action: InventoryAction, session: Session, main_hosts: Mappi
         allowed = set(matching("all", groups, action._loader, limit))
     if in_play.issubset(LOCALHOST):
         return PlayNodes()
+    shell = action._shell
+    by_node = {node: shell.hosts_among(session, node, in_play, host) for node, host in main_hosts.items()}
+    if (limit or play.serial) and not any(by_node.values()) and shell.node_of(session, variables["inventory_hostname"]):
+        # The play is for nodes, but neither names nor addresses tell which.
+        by_node = {node: [host for host in in_play if shell.node_of(session, host) == node] for node in main_hosts}
     nodes: dict[str, str] = {}
     outside_limit = {}
     for node, main_host in main_hosts.items():
-        hosts = action._shell.hosts_among(session, node, in_play, main_host)
+        hosts = by_node[node]
         nodes |= dict.fromkeys(hosts, node)
-        if main_host in groups["all"] and allowed.isdisjoint(hosts or [main_host]):
+        if (hosts or main_host in groups["all"]) and allowed.isdisjoint(hosts or [main_host]):
             outside_limit[node] = main_host
     if not nodes:
         return PlayNodes()

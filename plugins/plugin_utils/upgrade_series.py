@@ -24,6 +24,7 @@ class Series:
     :ivar at_work: the nodes of the batch that has begun, and has not succeeded.
     :ivar has_failed: whether a step of the last batch has failed. The play may ignore that.
     :ivar is_paused: whether a batch has left its upgrade unfinished, because of the window or of check mode.
+    :ivar versions: by :func:`aim_of`, because a play can call the role several times in each batch.
     """
 
     began: int = 0
@@ -32,10 +33,10 @@ class Series:
     has_failed: bool = False
     is_paused: bool = False
     upgraded: tuple[str, ...] = ()
-    versions: dict[str, str] = field(default_factory=dict)
+    versions: dict[str, dict[str, str]] = field(default_factory=dict)
     memory_mib: dict[str, int] = field(default_factory=dict)
 
-    def begin(self, play: PlayNodes) -> PlayBatch:
+    def begin(self, play: PlayNodes, aim: str) -> PlayBatch:
         """Return the current batch of the play, and note that it has begun.
 
         :raises Blocked: an earlier batch has failed.
@@ -52,18 +53,27 @@ class Series:
             nodes=nodes,
             later=tuple(node for node in play.others if node not in self.passed),
             is_one_of_several=play.has_other_batches,
-            upgraded=self.upgraded,
-            versions=self.versions,
+            upgraded=self._upgraded_earlier,
+            versions=self.versions.get(aim, {}),
             memory_mib=self.memory_mib,
         )
+
+    @property
+    def _upgraded_earlier(self) -> tuple[str, ...]:
+        return tuple(node for node in dict.fromkeys(self.upgraded) if node not in self.at_work)
 
     def reason_to_skip(self, max_nodes: int) -> str:
         """Return why the batch that has begun upgrades nothing; empty if it may."""
         if not self.at_work:
             return "it has no node of the cluster"
-        if 0 < max_nodes <= len(self.upgraded):
+        if 0 < max_nodes <= len(self._upgraded_earlier):
             return f"max_nodes is {max_nodes}"
         return "the upgrade of an earlier batch is not finished" if self.is_paused else ""
+
+
+def aim_of(variables: Mapping[str, Any]) -> str:
+    """Return the same text for calls of the role that ask for the same release."""
+    return f"{variables['goal'].strip()} {variables['major']}"
 
 
 def confined_to(batch: PlayBatch, variables: Mapping[str, Any]) -> dict[str, Any]:

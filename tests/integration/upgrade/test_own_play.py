@@ -158,3 +158,33 @@ def test_hooks_import_other_files_and_run_around_the_way_home(tmp_path):
         }
         assert ok(run(site, "--limit", "pve2", vars=hooks)).count('"hook for pve2"') == 2
         assert (upgraded(site), guests(site.lab)[102]["node"]) == (["pve2"], "pve2")
+
+
+@pytest.mark.long
+def test_a_role_works_for_a_host_that_has_failed(tmp_path):
+    role = {"include_role": {"name": "pve.mobility.rolling_upgrade"}, "vars": {"rolling_upgrade_state": "abandoned"}}
+    block = {"block": [{"fail": {}}], "always": [role, {"debug": {"msg": "cleaned up"}}]}
+    with site_in(tmp_path) as site:
+        said = site.play(block, on="pve1")
+        assert '"msg": "cleaned up"' in said, said.text
+
+
+@pytest.mark.long
+def test_a_limit_holds_for_a_host_with_neither_the_name_nor_the_address_of_its_node(tmp_path):
+    with site_in(tmp_path) as site:
+        play = site.write("play.yml", [PLAY | {"hosts": "others"}])
+        aliases = {f"rack-{node}": host | {"ansible_host": f"rack-{node}"} for node, host in site.hosts.items()}
+        said = ok(site.run(play, "--check", "--limit", "rack-pve2", others=aliases))
+        assert re.findall(r"Rolling upgrade of (\d)", said) == ["1"]
+        assert notified(said) == ["pve2"]
+
+
+@pytest.mark.long
+def test_two_calls_in_a_batch_reach_their_own_goals(tmp_path):
+    variables = {"rolling_upgrade_auto": True, "rolling_upgrade_max_nodes": 1}
+    role = {"include_role": {"name": "pve.mobility.rolling_upgrade"}}
+    tasks = [role | {"vars": variables | {"rolling_upgrade_major": major}} for major in (False, True)]
+    node = {"release": "8.4", "updates": {"proxmox-kernel-6.8.12-17-pve-signed": "6.8.12-17"}, "boot": "20s"}
+    with site_in(tmp_path, node_defaults=node, guests={}) as site:
+        said = ok(run(site, "--limit", "pve2", tasks=tasks))
+        assert re.findall(r"pve2 +is in service with (\d)", said) == ["8", "9"]
