@@ -81,6 +81,7 @@ LATE_CHECKS = {
     "storages": case(FINISHES, NO_BACKUPS),
     "services": case(FINISHES, arrange=answers("/services", stop_scheduler)),
     "require_running": case(FINISHES, {"guests": {100: VM | {"running": False}}}),
+    "require_stayers_in_place": case(FINISHES, {"guests": {100: VM | {"ha": True}}}, stay=["100"]),
     "boot": case(FINISHES, {"nodes": {"pve1": {"uptime": "1s"}, "pve2": {}, "pve3": {}}} | SMALL),
     "kernel": case(FINISHES, {"nodes": {"pve1": {"pinned_kernel": "6.17.4-1-pve"}, "pve2": {}, "pve3": {}}} | SMALL),
     "version": case("can only be upgraded to 9.2.11", goal="9.3"),
