@@ -11,7 +11,9 @@ What counts as an example, in ``.. code-block::`` of a page and in fences of a R
 Printed lines must really come; numbers, sizes and durations in them stand for any, ``…`` for any text. Comments, which
 no reader sees, set the stage: ``lab: FILE [SPEED]`` serves a cluster of ``docs/labs``; ``stage: METHOD PATH BODY`` asks
 its control path; ``file: NAME`` keeps the next block as a file; ``with: YAML`` gives variables to the next block;
-``fails`` says that the next block does, as its text tells; ``untried: WHY`` that it cannot be run here.
+``fails`` says that the next block does, as its text tells; ``untried: WHY`` that it cannot be run here;
+``columns: N`` sets the width of the terminal; ``tokenless`` takes the lab's API hosts and token out of the shell;
+``group: NAME`` writes the lab's inventory to ``hosts.yml``, with the nodes in that group.
 """
 
 from __future__ import annotations
@@ -37,7 +39,7 @@ from tools.area import CHECKOUT
 from tools.tree import sync
 
 LABS = CHECKOUT / "docs" / "labs"
-ORDERS = ("lab", "stage", "file", "with", "fails", "untried")
+ORDERS = ("lab", "stage", "file", "with", "fails", "untried", "columns", "tokenless", "group")
 PROGRAMS = (
     *("ansible", "ansible-playbook", "ansible-galaxy", "ansible-doc", "ansible-runner"),
     *("make", "pip", "pipx", "export", "python", "pve-lab"),
@@ -95,15 +97,19 @@ def missing(printed: str, said: str) -> list[str]:
     """Lines of the page that nothing has printed."""
     known = _plain(said)
     lines = [line for line in printed.splitlines() if line.strip(" …")]
+    # Where a long line is wrapped depends on the numbers in it.
+    unwrapped = _plain(said.replace("\n", " "))
+    lines = [line for line in lines if _plain(line) not in unwrapped]
     return [line for line in lines if not re.search(re.escape(_plain(line)).replace("…", ".*"), known)]
 
 
 def _plain(text: str) -> str:
     """With one word for whatever may be different the next time: durations, sizes, numbers, widths of columns."""
     text = re.sub(r"[^\S\n]+", " ", text).strip(" ")
+    text = re.sub(r"\bPlan [0-9a-f]{8}\b", "Plan <id>", text)
     text = re.sub(r"(?<![\w-])\d+ (?:h|min|s|ms)\b(?: \d+ (?:min|s)\b)*", "<time>", text)
     text = re.sub(r"(?<![\w-])[\d.]+ [KMGT]?i?B\b", "<size>", text)
-    return re.sub(r"(?<![\w-])\d+(?:[.,]\d+)*", "<number>", text)
+    return re.sub(r"(?<![\w-])(?<!changed=)\d+(?:[.,]\d+)*", "<number>", text)
 
 
 @dataclass(slots=True)
@@ -118,6 +124,7 @@ class Reader:
     said: str = ""
     fails: bool = False
     untried: bool = False
+    tokenless: bool = False
     plays: list[dict[str, Any]] = field(default_factory=list)
     variables: dict[str, Any] = field(default_factory=dict)
     environment: dict[str, str] = field(default_factory=dict)
@@ -149,6 +156,14 @@ class Reader:
                 self.file = piece.text
             case "with":
                 self.variables = yaml.safe_load(self._real(piece.text))
+            case "columns":
+                self.environment["COLUMNS"] = piece.text
+            case "tokenless":
+                self.tokenless = True
+            case "group":
+                assert self.inventory is not None, "there is no lab with an inventory"
+                hosts = self.inventory.read_text(encoding="utf-8").replace("pve_nodes", piece.text)
+                (self.folder / "hosts.yml").write_text(hosts, encoding="utf-8")
             case "fails":
                 self.fails = True
             case "untried":
@@ -254,12 +269,17 @@ class Reader:
             "HOME": str(self.folder),
             "PWD": str(self.folder),
         }
-        if self.lab is not None:
+        if self.lab is not None and self.tokenless:
+            environment |= {"PVE_MOBILITY_SPEED": str(self.lab.speed)} | self.environment
+        elif self.lab is not None:
             environment |= self.lab.environment | self.token | self.environment
         if words[0] == "ansible-playbook" and "-i" not in words:
             words = [*words, "-i", str(self.inventory)]
+        if "COLUMNS" in self.environment:
+            # The preloaded Ansible has already read the width, so start a new one.
+            words = ["env", *words]
         done = run(words, self.folder, environment, HUNG)
-        self.said = done.stdout + done.stderr
+        self.said = (done.stdout + done.stderr).replace(f"-i {self.folder}/", "-i ")
         expected, self.fails = self.fails, False
         if self.aloud:
             print(f"$ {shlex.join(words)}\n{self.said}")

@@ -47,6 +47,11 @@ def test_what_is_printed_is_compared() -> None:
     )
 
 
+def test_a_second_run_that_changes_something_is_noticed() -> None:
+    assert missing("ok=1 changed=0", "ok=2 changed=0") == []
+    assert missing("ok=1 changed=0", "ok=1 changed=1") == ["ok=1 changed=0"]
+
+
 def test_a_page_that_is_left_out_is_run_elsewhere() -> None:
     assert all(f'"{page}.' in test.read_text(encoding="utf-8") for page, test in ELSEWHERE.items())
 
