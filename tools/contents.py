@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator
+from functools import cache
 from pathlib import Path
 
 import yaml
@@ -34,6 +35,12 @@ def pages() -> dict[Path, str]:
         file: _SECTION.sub("\n".join(rows).replace("\\", r"\\") + "\n", file.read_text(encoding="utf-8"))
         for file, rows in {CHECKOUT / "docs/contents.md": lines, CHECKOUT / "README.md": list(_manual())}.items()
     }
+
+
+@cache
+def internal_modules() -> frozenset[str]:
+    """Return the names of the modules that only the playbooks and roles call."""
+    return frozenset(name for name, _file, what in _modules() if what.startswith(INTERNAL))
 
 
 def _manual() -> Iterator[str]:

@@ -14,6 +14,7 @@ from functools import partial
 from pathlib import Path
 
 from tools.area import AREA, CHECKOUT, COLLECTIONS, link
+from tools.contents import internal_modules
 from tools.links import for_sphinx, labels
 from tools.privileges import table
 from tools.tree import sync
@@ -56,6 +57,7 @@ def main() -> int:
     (FOLDER / "rst").mkdir(mode=0o755, exist_ok=True)
     if not _run("antsibull-docs", "--config-file", "antsibull-docs.cfg", "collection", *pages, "pve.mobility"):
         return 1
+    shutil.copytree(SITE / "images", FOLDER / "rst" / "images")
     to_references = partial(for_sphinx, known=labels())
     for guide in (FOLDER / "rst" / "docsite").glob("*.rst"):
         _change(guide, to_references)
@@ -90,7 +92,7 @@ def without_galaxy(page: str) -> str:
 def _start_page(index: str) -> str:
     """Replace the description by our own start, and give the navigation the titles of the sections."""
     head, _title, rest = index.replace("Pve.Mobility", "pve.mobility").partition("Collection version")
-    before, first, sections = rest.partition("Core modules and roles\n")
+    before, first, sections = rest.partition("Start here\n")
     start = (SITE / "start.rst").read_text(encoding="utf-8")
     done: list[str] = []
     title = ""
@@ -102,7 +104,14 @@ def _start_page(index: str) -> str:
         if line.strip().startswith(":maxdepth:") and title:
             done.append(line.replace(":maxdepth: 1", f":caption: {title}"))
     # The navigation shows the names of modules and roles without their descriptions.
-    return re.sub(r"^    ((\w+)_[a-z]+)$", r"    \2 <\1>", "\n".join(done), flags=re.MULTILINE) + "\n"
+    entry = re.compile(r"(?<=^    )\w+_[a-z]+$", re.MULTILINE)
+    return entry.sub(lambda page: f"{navigation_title(page[0])} <{page[0]}>", "\n".join(done)) + "\n"
+
+
+def navigation_title(page: str) -> str:
+    """Return the title for the page of a plugin or role, such as ``migrate_module``."""
+    name, _, kind = page.rpartition("_")
+    return f"{name} (internal)" if kind == "module" and name in internal_modules() else name
 
 
 def _list_findings(page: str) -> str:

@@ -3,6 +3,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 
 sections:
+  - title: Start here
+    toctree:
+      - install
   - title: Core modules and roles
     toctree:
       - {ref: first_migration, title: "migrate: live migration"}
@@ -12,9 +15,8 @@ sections:
       - {ref: rolling_upgrade, title: "rolling_upgrade"}
       - {ref: standards, title: "zfs_storage"}
       - {ref: migration_network, title: "migration_network"}
-  - title: First steps
+  - title: Audit and drain
     toctree:
-      - install
       - first_audit
       - first_drain
       - movable
@@ -42,7 +44,10 @@ sections:
       - playbooks
       - input
       - migration_details
+      - storage_details
+      - replication_details
       - upgrade_details
+      - login_details
       - findings
       - errors
       - privileges

@@ -19,4 +19,4 @@
               tags: ["{{ tag }}"]
             replicas: "{{ replicas }}"
             schedule: "*/5"
-            rate: 80
+            rate: 80  # MB/s
