@@ -77,7 +77,7 @@ notes:
   - A connection option that the task does not set is taken from the variable with C(pve_) before its name, such as
     C(pve_api_host), and otherwise from the environment.
   - The task works on the controller unless it needs its host, as
-    R(Use your own inventory, ansible_collections.pve.mobility.docsite.inventory) explains.
+    R(Login details, ansible_collections.pve.mobility.docsite.login_details.host) explains.
   - If it fails unexpectedly or after a write, C(trace) in its result is the path of a file with its requests.
   - Durations can be given in seconds or as V(90s), V(15m) and V(1h); rates in the unit of the option or as V(100M).
   - Relative paths start in the folder where you run Ansible or, on a remote host, in the module's working directory.

@@ -49,6 +49,7 @@ options:
 options:
   preflight:
     description:
+      - What to do with the findings of the checks before a change.
       - V(enforce) refuses a change that a finding blocks, V(warn) only reports findings, V(skip) runs no checks.
     type: str
     choices: [enforce, warn, skip]

@@ -34,6 +34,7 @@ options:
     type: dict
   max_pause:
     description:
+      - The longest pause of a VM that a live migration may allow.
       - If a VM changes its memory faster than it is sent, Proxmox VE keeps doubling the time for which the VM may be
         paused at the end. Cancel the migration when that time exceeds this one, such as V(500ms) or V(2s). The VM then
         keeps running on its node. By default, or with V(0), there is no limit.
@@ -76,6 +77,7 @@ options:
     type: bool
   trim:
     description:
+      - Whether to trim VMs after their live migration to LVM-thin.
       - A live migration to LVM-thin allocates the whole disk. With V(true), the guest agent of such a VM is asked to
         trim its file systems after the migrations, and C(thin_space) in the result says what that has freed.
       - It needs the guest agent, C(discard=on) for the disk, and C(VM.GuestAgent.FileSystemMgmt) (the feature C(trim)).

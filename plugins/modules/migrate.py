@@ -23,14 +23,8 @@ description:
   - To move a disk to another storage on the same node, use M(pve.mobility.move_disk). To keep copies on other nodes,
     use M(pve.mobility.replication_job).
 notes:
-  - "Privileges: C(VM.Migrate) and C(VM.Audit) on C(/vms/{vmid}); C(Sys.Audit) on C(/nodes/{node}) to follow other
-    users' tasks; for HA-managed guests C(Sys.Audit) on C(/). With O(target_storage) also C(VM.Config.Disk) on the guest
-    and C(Datastore.AllocateSpace) on the target storages. With O(sync_first) C(VM.Replicate) on the guest. With
-    C(Datastore.Audit) on the storages of local disks, an error can also say whether a disk was left behind. For a
-    O(proof) inside a VM C(VM.GuestAgent.Unrestricted), and for O(trim) C(VM.GuestAgent.FileSystemMgmt). To eject
-    an ISO, C(VM.Config.CDROM), and C(Sys.Audit) and C(VM.GuestAgent.Audit) on the VM to see whether it is mounted.
-    For the restart migration of a VM, C(VM.PowerMgmt), and if it is HA-managed C(Sys.Console) on C(/)."
-  - Only with C(Sys.Modify) on C(/nodes/{node}) can it cancel a migration of the HA manager that hangs.
+  - "Privileges: see R(the list for each option, ansible_collections.pve.mobility.docsite.privileges)."
+  - To cancel a migration of the HA manager that hangs, the module needs C(Sys.Modify) on the node.
   - The checks before a migration are those of M(pve.mobility.preflight) with the default thresholds. Checks that need
     data the user may not read are skipped. The finding C(not-judged) lists the missing privileges.
 extends_documentation_fragment:
@@ -55,7 +49,7 @@ options:
     required: true
   target:
     description:
-      - One or more nodes, best first. A guest that is on any of them stays there. Otherwise it migrates to the first
+      - The target nodes, best first. A guest that is on any of them stays there. Otherwise it migrates to the first
         node that no finding blocks. Nodes with a replica of the guest come first. Those with the warning
         C(placement-preferred) or C(target-pool-health) come later, and those with C(memory), C(space-unsure) or
         C(cpu-vendor) last.
@@ -66,6 +60,7 @@ options:
     required: true
   mode:
     description:
+      - The kind of migration.
       - V(auto) uses live migration for a running VM, restart migration for a running container, and offline migration
         for a stopped guest.
       - For a running guest, V(online) only allows live migration, V(restart) only restart migration, and V(offline)
@@ -78,7 +73,7 @@ options:
     default: auto
   eject:
     description:
-      - Whether to eject an ISO that the target lacks first. It is inserted again if the migration fails.
+      - Whether to first eject an ISO that the target lacks. It is inserted again if the migration fails.
       - An ISO is not ejected if the VM boots from it, or has read from it in the last minute.
     type: bool
     default: false

@@ -28,10 +28,7 @@ description:
   - A source that Proxmox VE could not delete becomes an orphan, because it is no longer in any configuration. Orphans
     are reported with their volume ID in every run until you delete them.
 notes:
-  - "Privileges: C(VM.Audit) and C(VM.Config.Disk) on C(/vms/{vmid}), C(Datastore.AllocateSpace) on the target storage
-    and C(Datastore.Audit) on the storages of the disks; C(Sys.Audit) on C(/nodes/{node}) to adopt other users' moves;
-    with O(allow_stop) C(VM.PowerMgmt) on the guest, and C(Sys.Audit) on C(/) if HA manages it. For a new storage ID, a
-    mount point needs C(VM.Config.Options), and a cloud-init drive C(VM.Config.Cloudinit) and C(VM.Config.CDROM)."
+  - "Privileges: see R(the list for each option, ansible_collections.pve.mobility.docsite.privileges)."
   - If nothing has to move, this costs two requests. Looking for orphans adds one, plus one for each storage with disks;
     O(preflight=skip) skips that.
 extends_documentation_fragment:
@@ -52,7 +49,7 @@ options:
     required: true
   disk:
     description:
-      - Disks such as V(scsi0), V(efidisk0) or V(unused0), volumes such as V(rootfs) or V(mp0), or V(all).
+      - The disks to move, such as V(scsi0), V(efidisk0), V(unused0), V(rootfs) or V(mp0), or V(all).
       - V(all) means every disk of the guest, including the EFI disk, TPM state and cloud-init drive, but not media,
         host devices or C(unused) volumes.
     type: list

@@ -19,7 +19,7 @@ description:
 notes:
   - This is an action plugin, which runs on the controller. O(rules) require the Python library C(jmespath) there.
   - "Privileges: those of M(pve.mobility.cluster_info)."
-  - The documentation of the collection lists all findings.
+  - R(Findings, ansible_collections.pve.mobility.docsite.findings) explains each finding and its fix.
 extends_documentation_fragment:
   - pve.mobility.api
   - pve.mobility.attributes.info
@@ -31,6 +31,7 @@ extends_documentation_fragment:
 options:
   scope:
     description:
+      - What to check.
       - V(move) checks a migration of O(guest) to O(target).
       - V(drain) makes the plan by which M(pve.mobility.drain) drains O(node), and checks it. Guests that cannot leave
         block.
@@ -46,7 +47,9 @@ options:
     description: With O(scope=move), the target node.
     type: str
   target_storage:
-    description: As in M(pve.mobility.migrate). Not used for HA-managed guests, because the HA manager ignores it.
+    description:
+      - Target storage for local disks, as in M(pve.mobility.migrate).
+      - Not used for HA-managed guests, because the HA manager ignores it.
     type: raw
   mode:
     description: With O(scope=move), how the guest would migrate. As in M(pve.mobility.migrate).

@@ -26,9 +26,7 @@ description:
     cleans up at the next full minute.
   - The task prints its progress, one line per step.
 notes:
-  - "Privileges: C(VM.Audit) and C(VM.Replicate) on C(/vms/{vmid}). C(Datastore.Audit) on the storages of the disks, to
-    check first whether they exist on the target. C(Sys.Audit) on C(/nodes/{node}) only helps with O(target), if another
-    user has migrated the guest to its replica."
+  - "Privileges: see R(the list for each option, ansible_collections.pve.mobility.docsite.privileges)."
   - If nothing has to change and the task does not wait for copies, this costs four requests.
   - If the guest is migrating, the module waits for that before it changes jobs. Other locks of the guest do not matter.
   - Existing jobs to the given nodes are used, and only the settings you give are changed. If such a job is being
@@ -75,7 +73,9 @@ options:
       - By default, existing jobs keep their schedule, and new ones get V(*/15).
     type: str
   rate:
-    description: Limit in MB/s (10^6 bytes), at least 1; 0 means no limit. By default, existing jobs keep theirs.
+    description:
+      - Bandwidth limit of each job in MB/s (10^6 bytes), at least 1; 0 means no limit.
+      - By default, existing jobs keep theirs.
     type: str
   comment:
     description: Comment of the jobs; empty removes it. By default, existing jobs keep theirs.
@@ -123,14 +123,14 @@ options:
     version_added: 1.3.0
   discard:
     description:
-      - The ID or name of the guest, to let O(repair) delete its old volumes instead of keeping them.
+      - Lets O(repair) delete old volumes instead of keeping them. To confirm that, give the ID or name of the guest.
       - After a restore from a backup, the old replica can hold the newest data. A volume with a hold or a clone is
         always kept.
     type: list
     elements: str
     version_added: 1.3.0
   accept:
-    description: V(space-headroom) allows a first copy that fills the pool on its target.
+    description: IDs of findings to accept. V(space-headroom) allows a first copy that fills the pool on its target.
     type: list
     elements: str
     default: []
@@ -155,7 +155,7 @@ EXAMPLES = r"""
     guest: billing-db
     replicas: [pve1, pve2, pve3]
     schedule: "*/5"
-    rate: 80
+    rate: 80  # MB/s
 
 - name: Continue only when the copies are complete
   pve.mobility.replication_job:

@@ -170,7 +170,7 @@ EXAMPLES = r"""
           tags: [db]
         replicas: [pve1, pve2, pve3]
         schedule: "*/5"
-        rate: 80
+        rate: 80  # MB/s
       - name: the rest
         query: "type == 'qemu' && !template"
         sets:

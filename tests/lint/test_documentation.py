@@ -15,6 +15,8 @@ import pytest
 import yaml
 
 from tools.area import CHECKOUT
+from tools.contents import CORE_ROLES
+from tools.docs import navigation_title
 from tools.links import for_sphinx, labels, targets
 
 MODULES = sorted((CHECKOUT / "plugins" / "modules").glob("*.py"))
@@ -144,6 +146,19 @@ def test_the_examples_of_a_module_fit_its_options(module: Path) -> None:
     for task in tasks:
         unknown = set(task[f"pve.mobility.{module.stem}"] or {}) - known
         assert not unknown, f"{task['name']}: {unknown}"
+
+
+@pytest.mark.parametrize("role", CORE_ROLES)
+def test_ansible_doc_shows_the_example_that_the_tests_run(role: str) -> None:
+    folder = CHECKOUT / "roles" / role
+    example = yaml.safe_load((folder / "meta/argument_specs.yml").read_bytes())["argument_specs"]["main"]["examples"]
+    assert f"```yaml\n{example}```" in (folder / "README.md").read_text(encoding="utf-8")
+
+
+def test_the_navigation_marks_internal_modules() -> None:
+    assert navigation_title("role_turn_module") == "role_turn (internal)"
+    assert navigation_title("move_disk_module") == "move_disk"
+    assert navigation_title("rolling_upgrade_role") == "rolling_upgrade"
 
 
 def _options(module: Path) -> Iterator[str]:

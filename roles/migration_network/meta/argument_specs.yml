@@ -11,16 +11,29 @@ argument_specs:
         the same everywhere and that links are fast enough. Then sets the type, network and bandwidth limits.
       - V(insecure) requires O(migration_network_isolated). The role shows the measured rates with it.
       - Changes to datacenter.cfg are always shown, even without C(--diff).
-      - Set the connection in the environment, in variables such as C(pve_api_host), or in C(module_defaults) for
-        the group C(pve.mobility.api).
+      - The role logs in through the inventory. It needs no credentials if Ansible is root on the nodes, directly or with
+        C(become). Run the play on the nodes, list them in the group C(pve_nodes), or name one in C(pve_api_host).
+      - To use an API token instead, set it in the environment, in variables such as C(pve_api_token_id), or in C(module_defaults)
+        for the group C(pve.mobility.api). See R(Privileges, ansible_collections.pve.mobility.docsite.privileges).
+    examples: |
+      - name: Use a dedicated network for migrations
+        hosts: localhost
+        gather_facts: false
+        roles:
+          - role: pve.mobility.migration_network
+            migration_network_network: 10.10.0.0/24
+            migration_network_bwlimit: {migration: 800000}
+            migration_network_nodes: [pve1, pve2, pve3, pve4]
+            migration_network_min_speed: 10000
+            migration_network_measure: true
     options:
       migration_network_network:
-        description: The network, without host bits, such as V(10.10.0.0/24).
+        description: The network that migrations use, without host bits, such as V(10.10.0.0/24).
         type: str
         required: true
       migration_network_type:
         description:
-          - V(secure) uses SSH. V(insecure) sends memory and disks unencrypted.
+          - Whether migrations are encrypted. V(secure) uses SSH. V(insecure) sends memory and disks unencrypted.
         type: str
         choices: [secure, insecure]
         default: secure
@@ -36,14 +49,14 @@ argument_specs:
         default: {}
         options:
           type:
-            description: As for migrations.
+            description: Whether replication is encrypted. V(secure) uses SSH.
             type: str
             choices: [secure, insecure]
           network:
-            description: As for migrations.
+            description: The network that replication uses, such as V(10.20.0.0/24).
             type: str
       migration_network_bwlimit:
-        description: "Limits in KiB/s by type of traffic, such as V({migration: 800000}). Others are not changed."
+        description: "Bandwidth limits in KiB/s by type of traffic, such as V({migration: 800000}). Others are not changed."
         type: dict
         default: {}
       migration_network_nodes:

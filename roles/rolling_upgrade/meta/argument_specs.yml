@@ -11,10 +11,42 @@ argument_specs:
         reboots and verifies one node after the other, or several at once. A node that is not proven healthy stays out of
         service. Run it again, on any controller, to resume.
       - A node is rebooted only when new software would not run otherwise, and never when a guest runs on it.
-      - Packages are installed on the shell of the nodes, which are hosts of the inventory, as root. The connection to the API
-        comes from the environment, or from C(module_defaults) of the group C(pve.mobility.api).
+      - The role logs in through the inventory. It needs no credentials if Ansible is root on the nodes, directly or with
+        C(become). Run the play on the nodes, list them in the group C(pve_nodes), or name one in C(pve_api_host).
+      - To use an API token instead, set it in the environment, in variables such as C(pve_api_token_id), or in C(module_defaults)
+        for the group C(pve.mobility.api). See R(Privileges, ansible_collections.pve.mobility.docsite.privileges).
+      - Packages are installed over SSH as root, so the nodes must be in the inventory, even with a token.
       - A node that was upgraded is changed, and notifies its handlers. Each host gets C(rolling_upgrade_result), with C(node),
         C(upgraded), C(rebooted), C(before) and C(after) for itself, and C(nodes), C(remaining) and C(summary) for its batch.
+    examples: |
+      - name: Upgrade one node after the other
+        hosts: pve_nodes
+        serial: 1
+        max_fail_percentage: 0
+        become: true
+        gather_facts: false
+        pre_tasks:
+          - name: Silence the monitoring
+            ansible.builtin.debug:
+              msg: "{{ inventory_hostname }} is next"
+        tasks:
+          - name: Upgrade the node
+            ansible.builtin.import_role:
+              name: pve.mobility.rolling_upgrade
+            vars:
+              rolling_upgrade_auto: true  # otherwise each batch asks, which needs a terminal
+              rolling_upgrade_pinned: auto
+              rolling_upgrade_homing: end
+              rolling_upgrade_reports: [upgrade.html]
+            notify: Announce the upgrade
+        handlers:
+          - name: Announce the upgrade
+            ansible.builtin.debug:
+              msg: "{{ inventory_hostname }} was upgraded"
+        post_tasks:
+          - name: Resume the monitoring
+            ansible.builtin.debug:
+              msg: "{{ inventory_hostname }} is back, rebooted: {{ rolling_upgrade_result.rebooted }}"
     options:
       rolling_upgrade_nodes:
         description:
@@ -36,7 +68,7 @@ argument_specs:
         default: ""
         version_added: 1.1.0
       rolling_upgrade_save_versions:
-        description: A file that gets those versions when this run has succeeded, also if it had nothing to upgrade.
+        description: File to which a successful run writes the installed package versions, also if it had nothing to upgrade.
         type: path
         default: ""
         version_added: 1.1.0
@@ -55,7 +87,7 @@ argument_specs:
         type: bool
         default: false
       rolling_upgrade_state:
-        description: V(abandoned) gives up an unfinished upgrade. It undoes what is safe to undo, and lists the rest.
+        description: Whether to run the upgrade or give it up. V(abandoned) gives up an unfinished upgrade. It undoes what is safe to undo, and lists the rest.
         type: str
         choices: [upgraded, abandoned]
         default: upgraded
@@ -65,6 +97,7 @@ argument_specs:
         default: false
       rolling_upgrade_drop_safeguards:
         description:
+          - Hooks and checks to do without when you resume an upgrade.
           - An upgrade is only resumed with the hooks, V(proof), V(proof_by_tag), V(placement) and V(max_pause) that it had.
             Name those here that you want to continue without, such as V(after).
         type: list
@@ -91,7 +124,7 @@ argument_specs:
         type: str
         default: ""
       rolling_upgrade_parallel_nodes:
-        description: How many nodes may be away together, or V(auto) for as many as is safe. The first round has one node.
+        description: How many nodes are upgraded at once, or V(auto) for as many as is safe. The first round has one node.
         type: str
         default: "1"
       rolling_upgrade_policy:
@@ -173,7 +206,7 @@ argument_specs:
         type: raw
         default: ""
       rolling_upgrade_bwlimit:
-        description: Limit of each migration in KiB/s; 0 means only the limits of the cluster.
+        description: Bandwidth limit of each migration in KiB/s; 0 means only the limits of the cluster.
         type: str
         default: "0"
       rolling_upgrade_max_pause:
@@ -204,7 +237,7 @@ argument_specs:
         type: dict
         default: {}
       rolling_upgrade_audit:
-        description: Findings about the cluster itself that prevent the upgrade, V(block) or V(warn) and worse.
+        description: The upgrade does not start if the audit of the cluster has findings of this severity or worse.
         type: str
         choices: [block, warn, never]
         default: block
@@ -253,7 +286,7 @@ argument_specs:
         type: str
         default: ""
       rolling_upgrade_after_drain:
-        description: Hook (task file) to run when those guests run again, with the same variables, even after a failure.
+        description: Hook (task file) to run when the guests run again, even after a failure. It gets C(pve_node) and C(pve_guests).
         type: str
         default: ""
       rolling_upgrade_stop_timeout:
@@ -269,7 +302,7 @@ argument_specs:
         type: str
         default: 20m
       rolling_upgrade_settle_timeout:
-        description: Seconds to wait after that until replication and Ceph are healthy.
+        description: Seconds to wait until replication and Ceph are healthy, once a node is back.
         type: str
         default: 30m
       rolling_upgrade_folder:

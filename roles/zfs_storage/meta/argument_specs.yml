@@ -10,12 +10,26 @@ argument_specs:
       - Checks that each storage of the standard uses the same dataset on every node, and that pools are healthy and not
         full. It repairs what is safe, and lists which disks to move.
       - It never takes a storage from a guest. It only moves disks and removes storage IDs with O(zfs_storage_move_disks).
-      - Set the connection in the environment, in variables such as C(pve_api_host), or in C(module_defaults) for
-        the group C(pve.mobility.api).
+      - The role logs in through the inventory. It needs no credentials if Ansible is root on the nodes, directly or with
+        C(become). Run the play on the nodes, list them in the group C(pve_nodes), or name one in C(pve_api_host).
+      - To use an API token instead, set it in the environment, in variables such as C(pve_api_token_id), or in C(module_defaults)
+        for the group C(pve.mobility.api). See R(Privileges, ansible_collections.pve.mobility.docsite.privileges).
+    examples: |
+      - name: Use the same ZFS storages on every node
+        hosts: localhost
+        gather_facts: false
+        roles:
+          - role: pve.mobility.zfs_storage
+            zfs_storage_standard:
+              tank: {pool: tank/vm, sparse: true}
+              fast: {pool: nvme/vm, nodes: [pve1, pve2], blocksize: 16k}
+            zfs_storage_nodes: [pve1, pve2, pve3]
+            zfs_storage_create_datasets: true
     options:
       zfs_storage_standard:
         description:
-          - The standard. Maps the ID of each storage to its C(pool) and, optionally, C(content) (default images and
+          - The ZFS storages that the cluster should have.
+          - Maps the ID of each storage to its C(pool) and, optionally, C(content) (default images and
             rootdir), C(nodes) (default all), C(sparse), C(blocksize), C(mountpoint), C(bwlimit) and C(disable) (default
             false). A storage with C(state=absent) is only removed with O(zfs_storage_move_disks), and its disks go to
             its C(move_to).
@@ -33,9 +47,9 @@ argument_specs:
         default: true
       zfs_storage_move_disks:
         description:
-          - Whether to move disks to the standard storages, which includes the repair of definitions. Disks and snapshots
-            on another ID of a standard dataset get the standard ID, and the other ID is removed. Disks on a storage with
-            C(state=absent) are copied, and their sources deleted.
+          - Whether to move disks to the standard storages, and delete the source of each copied disk.
+          - Disks and snapshots on another ID of a standard dataset get the standard ID without a copy, and the other ID is
+            removed. Disks on a storage with C(state=absent) are copied. Storage definitions are repaired too.
           - Disks on ZFS storages that the standard does not name are copied and deleted too. That is deprecated, and
             ends with version 2.0.0.
         type: bool

@@ -159,11 +159,15 @@ def test_a_storage_for_other_nodes_does_not_keep_a_node_from_being_ready(tmp_pat
 
 
 def documented(module: str) -> set[str]:
-    """Privileges that the notes of a module name."""
+    """Privileges that the notes of a module name, or link to."""
     text = (CHECKOUT / "plugins" / "modules" / f"{module}.py").read_text(encoding="utf-8")
     notes = yaml.safe_load(text.partition('DOCUMENTATION = r"""')[2].partition('"""')[0]).get("notes", [])
     told = [str(note) for note in notes if str(note).startswith("Privileges: ")]
     assert len(told) == 1, f"{module} has {len(told)} notes that begin with Privileges:"
+    if "docsite.privileges)" in told[0]:
+        page = (CHECKOUT / "docs/docsite/rst/privileges.rst").read_text(encoding="utf-8").partition("\nModules\n")[2]
+        (listed,) = re.findall(rf"^``{module}``\n((?:  .*\n)+)", page, re.MULTILINE)
+        return set(re.findall(r"\b[A-Z]\w+(?:\.\w+)+", listed))
     names = set(re.findall(r"C\(([A-Z]\w+\.\w+(?:\.\w+)?)\)", told[0]))
     others = re.findall(r"M\(pve\.mobility\.(\w+)\)", told[0])
     return names.union(*(documented(other) for other in others))
