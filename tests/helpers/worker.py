@@ -12,6 +12,8 @@ from typing import Any
 
 from ansible.errors import AnsibleActionFail
 from ansible.parsing.dataloader import DataLoader
+from ansible.playbook.block import Block
+from ansible.playbook.play import Play
 from ansible.playbook.play_context import PlayContext
 from ansible.playbook.task import Task
 from ansible.plugins.loader import action_loader, connection_loader, init_plugin_loader, module_loader
@@ -58,7 +60,7 @@ def run_task(
 ) -> dict[str, Any]:
     """Return the result of a module, which prints no progress. What Ansible would print as a traceback is raised."""
     place = _place()
-    task = Task.load({f"pve.mobility.{name}": {}, "no_log": True, "check_mode": check})
+    task = Task.load({f"pve.mobility.{name}": {}, "no_log": True, "check_mode": check}, block=Block(play=Play()))
     task.args = dict(arguments)
     # Ansible finds it out while it evaluates templates.
     task._resolved_action = module_loader.find_plugin_with_context(task.action).resolved_fqcn

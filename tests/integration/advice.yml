@@ -93,6 +93,8 @@ compat/pvesh.py:
   pvesh get: sent
 execution/drain/earlier_moves.py:
   ha-manager status: looks
+execution/drain/way_back.py:
+  ha-manager status: looks
 execution/drain/restore.py:
   ansible-playbook pve.mobility.migrate: reports/test_advice_guests::test_a_guest_that_an_abandoned_drain_leaves_away
 execution/failover/drill_replication.py:

@@ -72,7 +72,7 @@ def test_a_request_that_is_not_published_is_found(tmp_path, monkeypatch) -> None
 
 
 def test_a_drain_that_moves_nothing_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(drain, "drain", lambda *_given, **_named: {"changed": True, "empty": True})
+    monkeypatch.setattr(drain, "leave_service", lambda *_given, **_named: {"changed": True, "empty": True})
     assert "stuck" in dict(next(newcomer.visit(0)).wrong)
     assert "wrongly_empty" in Controllers(0).run().bad
 

@@ -271,7 +271,9 @@ def test_a_running_guest_that_ha_would_stop():
     lab.advance(40)
     sh(lab, "pve1", "ha-manager set vm:100 --state stopped")
     findings = succeeds(lab, "migrate", check=True, preflight="warn", **MOVE)["findings"]
-    paste(lab, "pve1", printed(" ".join(row["remedy"] for row in findings), "ha-manager set"))
+    paste(
+        lab, "pve1", printed(next(row["remedy"] for row in findings if row["id"] == "ha-would-stop"), "ha-manager set")
+    )
     succeeds(lab, "migrate", **MOVE)
     assert works(lab, 100)
 

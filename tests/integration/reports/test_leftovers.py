@@ -15,8 +15,11 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.co
     collect_snapshot,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.model.records.left_behind import recorded_leftovers
-from ansible_collections.pve.mobility.plugins.module_utils.model.records.record import RecordFlag, WorkRecord
+from ansible_collections.pve.mobility.plugins.module_utils.model.records.notes import NoteKind
+from ansible_collections.pve.mobility.plugins.module_utils.model.records.record import REMINDER, RecordFlag, WorkRecord
 from ansible_collections.pve.mobility.plugins.module_utils.model.zfs.zfs_facts import parse_zfs_facts
+from ansible_collections.pve.mobility.plugins.module_utils.work.record import Records
+from tests.helpers.by_token import session_of
 from tests.helpers.inprocess import LabSession, reading
 from tests.helpers.lab_host import LabHost
 from tests.helpers.recovery_case import DISK, alive, bring_back, datasets, dead, kill, recover, running, vm
@@ -92,15 +95,17 @@ def test_an_edited_record_cannot_advise_to_destroy_something_else():
 
 
 @pytest.mark.parametrize("wanted", [True, False])
-def test_a_failback_is_named_while_it_is_off(wanted):
+def test_a_failback_that_release_1_7_advised_is_named_while_it_is_off(wanted):
     lab = alive({100: vm(ha=True)}, ha={"settled": True})
     lab.post(
         "/cluster/ha/rules", {"rule": "home", "type": "node-affinity", "resources": "vm:100", "nodes": "pve1:2,pve2"}
     )
-    assert "ha-manager set" not in str(recover(kill(lab), check=True)["lines"])
-    assert "--failback 0" in str(recover(lab)["lines"])
+    with Records(session_of(lab)).acquire(REMINDER, NoteKind.LEFT_BEHIND.subject()) as lease:
+        lease.save(step="waiting for the administrator", flags=(RecordFlag("failback", "pve1 100"),))
+    kill(lab)
     assert left(lab, "failback") == {}
     type_on(lab, "pve2", "ha-manager set vm:100 --failback 0")
+    recover(lab)
     assert left(lab, "failback")[100].startswith("when that has ended")
     lab.advance(400)
     bring_back(lab, seconds=400)

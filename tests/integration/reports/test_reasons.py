@@ -48,12 +48,16 @@ def test_a_risk_is_not_offered_if_the_guest_would_not_fit_anyway():
     assert "accept=cpu-vendor" in small["remedy"] and "memory" not in small["remedy"]
 
 
+def summary(job, journal):
+    lines = UpgradeTerminal({"reports": []}, job, False, Mock(), str).write_report(journal)["lines"]
+    return "\n".join(text for text, _colour in lines)
+
+
 def test_the_summary_of_a_failed_upgrade_names_the_guest_that_is_off():
     job = upgrade(cluster({100: vm(1, name="gpu", **GPU)}), pinned="stop")
     journal = job.result["journal"] | {"stopped": "pve1 does not answer."}
     journal["nodes"]["pve1"]["stopped"][0]["state"] = "stopped"
-    job.text = ""
-    UpgradeTerminal({"reports": []}, job, False, Mock(), str).show_report(journal)
+    job.text = summary(job, journal)
     assert job.text.splitlines()[2].startswith("  Shut down: 100 gpu on pve1")
 
 
@@ -71,8 +75,7 @@ def test_a_summary_has_what_needs_action_first_and_each_shutdown_once():
     storages = NAS_ONLY | {"tank": {"type": "zfspool", "pool": "tank", "content": "rootdir"}}
     guests = {100: vm(1, name="gpu", **GPU), 200: {"node": "pve1", "type": "ct", "name": "files", "disk": "tank:300G"}}
     job = upgrade(cluster(guests, storages, link_speed="1Gbit"), pinned="auto")
-    job.text = ""
-    UpgradeTerminal({"reports": []}, job, False, Mock(), str).show_report(job.result["journal"] | {"owed": ["Do it."]})
+    job.text = summary(job, job.result["journal"] | {"owed": ["Do it."]})
     assert job.text.splitlines()[2] == "  Do it."
     for words in ("100 gpu", "hostpci0", "200 files", "would cause a downtime"):
         assert job.text.count(words) == 1, job.text
