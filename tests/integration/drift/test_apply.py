@@ -52,8 +52,9 @@ def test_the_check_counts_the_space_of_all_guests_on_a_storage_that_is_yet_to_be
     guests = {vmid: VM | {"disk": {"storage": "tank", "size": "60G", "used": "40G"}} for vmid in (100, 101, 102)}
     lab = cluster(guests, zfs_pools={"small": {"nodes": ["pve1", "pve2", "pve3"], "size": "100G"}})
     storages = {"small": {"pool": "small", "sparse": True}, "tank": {"state": "absent", "move_to": "small"}}
-    warnings = applied(lab, {"zfs_storage_standard": storages}, check=True)[0]["warnings"]
-    assert "up to 120 GiB needed for 101 vm101 and the guests before it" in warnings[0]
+    result, _wrote = applied(lab, {"zfs_storage_standard": storages}, check=True)
+    assert [step["state"] for step in result["steps"]] == ["planned"] * 3 + ["impossible"] * 2
+    assert "120 GiB needed for 102 vm102 and the guests before it" in result["steps"][3]["why"]
     storages["small"]["sparse"] = False
     result, _wrote = applied(lab, {"zfs_storage_standard": storages}, check=True)
     assert [step["state"] for step in result["steps"]] == ["planned"] * 2 + ["impossible"] * 3
