@@ -49,11 +49,15 @@ def _partner_move(move: MoveFacts, partner: Guest) -> MoveFacts:
     """Return the facts for the move of a partner that HA takes along with the guest."""
     # HA moves all partners in the way in which it is asked to move the guest.
     restarts = move.restarts_vm and partner.running
+    state = move.state
+    if move.ha is not None and move.ha is not state.ha:
+        # The snapshot may be minutes old, and a rival may have come or gone since.
+        state = replace(state, ha=move.ha)
     return replace(
         move,
         guest=partner,
         mode=Mode.RESTART if restarts else default_move_mode(partner, partner.running),
-        precondition=predict_precondition(move.state, partner),
+        precondition=predict_precondition(state, partner),
         replication=move.state.jobs_of(partner.vmid),
         rules=move.state.rules_of(partner.sid),
         with_local_disks=True,

@@ -46,7 +46,7 @@ FOUND = (
     # HA's failback overwrites what a recovery keeps.
     "drain-maintenance/post:pve1.101.migrate/source-power/recover+abandon",
     # Maintenance mode keeps a guest frozen that a reboot has turned off.
-    "drain-maintenance/wait:101.qmigrate/reboot/nobody",
+    "drain-maintenance/*/reboot/nobody",
     # A container is migrated while its node shuts it down for a reboot, and stays off.
     "apply/delete:storage.tank/reboot/nobody",
     # HA keeps the maintenance mode of a node that it has fenced.
@@ -57,11 +57,16 @@ FOUND = (
 )
 
 DRAWN = {
+    (3, "upgrade"): "unfinished",
     (10, "drain"): "restarted",
     (9, "recovery"): "lost",
     (16, "drain"): "restarted",
-    (26, "recovery"): "",
+    (26, "recovery"): "unfinished",
     (98, "drain"): "",
     (128, "upgrade"): "",
+    # A pair goes home just after the rival of its second guest has left.
+    (220, "upgrade"): "unfinished",
+    # A guest returns early with its HA group, and the rest of the plan must not give it another home.
+    (287, "upgrade"): "restarted",
 }
 """The runs on drawn clusters that have found a fault, with the harm of release 1.7.0 if it shows there."""

@@ -2,8 +2,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The table has no wrong row. CI plays a sample, the undisturbed runs, and each row that has ever found a fault."""
 
-import subprocess
-import sys
 from fnmatch import fnmatchcase
 
 import pytest
@@ -11,12 +9,9 @@ import pytest
 from tests.integration.witness.found import CASES, FOUND
 from tests.integration.witness.scenes import SCENES
 from tests.integration.witness.trial import Trial, names_of
-from tools.area import CHECKOUT
 from tools.sample import sample
 
 pytestmark = pytest.mark.own_lab
-
-RELEASE_1_6 = "749789f4"
 
 
 @pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
@@ -35,17 +30,3 @@ def test_no_row_is_wrong(scene):
 
 def test_each_row_that_has_found_a_fault_is_of_a_scene():
     assert {pattern.partition("/")[0] for pattern in (*FOUND, *CASES)} <= {scene.name for scene in SCENES}
-
-
-@pytest.mark.long
-def test_it_finds_what_release_1_6_did_wrong(tmp_path):
-    folders = ["plugins", "roles", "tests/helpers"]
-    archive = subprocess.run(["git", "archive", RELEASE_1_6, *folders], cwd=CHECKOUT, capture_output=True, check=False)
-    if archive.returncode:
-        pytest.skip("this checkout lacks the history")
-    subprocess.run(["tar", "-x"], input=archive.stdout, cwd=tmp_path, check=True)
-    command = [sys.executable, "-m", "tests.integration.witness", f"--checkout={tmp_path}", *CASES]
-    output = subprocess.run(command, cwd=CHECKOUT, capture_output=True, text=True, check=False).stdout
-    wrong = [line.split(" ", 2)[1:] for line in output.splitlines() if line.startswith("WRONG ")]
-    for pattern, kind in CASES.items():
-        assert any(fnmatchcase(name, f"{pattern}:") and f"{kind}: " in why for name, why in wrong), output

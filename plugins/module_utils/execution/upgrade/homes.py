@@ -111,8 +111,10 @@ def require_within_reach(run: UpgradeRun, plan: Plan) -> None:
 
     :raises TaskFailed: it is so after the last node, and the user has not accepted that.
     """
+    if not run.progress.all_done:
+        return
     accepted = set(run.request.accept_checks)
-    for stay in out_of_reach(plan) if run.progress.all_done else ():
+    for stay in out_of_reach(plan):
         home = run.lease.record.homes.get(stay.guest)
         if home and accepted.isdisjoint({"nodes", f"nodes:{home}"}):
             raise TaskFailed(

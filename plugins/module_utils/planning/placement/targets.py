@@ -671,8 +671,10 @@ class TargetSearch:
                 groups |= self._ha_groups(unit)
             self._commit_placement(items, ())
         # A group has one failback for all, so HA would not bring its other members back either.
-        for unit in units:
-            if groups & self._ha_groups(unit):
+        if not groups:
+            return
+        for unit in dict.fromkeys(map(self._unit, sorted(self.placed))):
+            if unit[0].node in self.sources and groups & self._ha_groups(unit) and self._may_steer(unit):
                 self._commit_placement([item.as_steered() for item in self._undo_unit(unit)], ())
 
     def _undo_unit(self, unit: tuple[Guest, ...]) -> list[PlacedGuest]:
