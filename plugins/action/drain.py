@@ -49,6 +49,15 @@ class ActionModule(ApiAction):
         return partial(module.work, mode=self._mode) if module.__name__.endswith(self.name) else module.work
 
     def ordinary(self, name: str, arguments: dict[str, Any]) -> dict[str, Any]:
-        if self._mode is not None:
-            self._task.environment = [*(self._task.environment or ()), self._mode.as_environment()]
-        return super().ordinary(name, arguments)
+        """A host without root's shell on the nodes leaves the work to the controller, if the switch needs one."""
+        if self._mode is None:
+            return super().ordinary(name, arguments)
+        self._task.environment = [*(self._task.environment or ()), self._mode.as_environment()]
+        # Ansible adds its own arguments to the ones that it gets.
+        result = super().ordinary(name, dict(arguments))
+        needs_shell = (result.get("failure") or {}).get("needs_shell")
+        reaches_api = self._connection_options.get("api_host") and not self._access.api_error
+        if not needs_shell or not reaches_api or result.get("changed"):
+            return result
+        self.warn("The controller does this work and keeps its files: the task's host cannot switch maintenance mode.")
+        return self._inside(self.name, arguments)

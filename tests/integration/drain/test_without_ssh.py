@@ -91,3 +91,15 @@ def test_the_shell_is_used_only_with_old_api_hosts(tmp_path: Path, ssh: dict[str
         assert done.code == 0, done.text
         assert state(lab, "pve1") == "maintenance"
         assert not [row for row in lab.writes() if row["path"].endswith("/maintenance")]
+
+
+@pytest.mark.always
+def test_the_controller_steps_in_for_a_host_without_shells(tmp_path: Path) -> None:
+    with running_lab(cluster("9.2.11", "9.2.11", "9.2.11"), speed=60.0) as lab:
+        nodes = write(tmp_path / "nodes", lab.info["control"], lab.info["nodes"])
+        done = evacuate(lab, tmp_path, {}, nodes, pve_run_on_host=True)
+        assert done.code == 0 and "The controller does this work" in done, done.text
+        assert state(lab, "pve1") == "maintenance"
+        back = evacuate(lab, tmp_path, {}, nodes, pve_run_on_host=True, state="returned")
+        assert back.code == 0, back.text
+        assert {row["node"] for row in lab.api("/cluster/resources?type=vm")} == {"pve1"}

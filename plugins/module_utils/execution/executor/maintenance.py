@@ -256,6 +256,7 @@ def _switch(session: Session, request: MaintenanceRequest, host: Host | None, ch
             session.put(f"/nodes/{request.node}/maintenance", {"maintenance-mode": mode})
     except NotImplementedByRelease as refusal:
         command = f"ha-manager crm-command node-maintenance {mode} {request.node}"
+        refusal.details["needs_shell"] = host is None
         fall_back_to_shell(refusal, session, host, "" if check else command)
     except MaybeSent:
         # The status of the HA manager shows whether the request has arrived.
