@@ -58,6 +58,10 @@ def check_target_node(move: MoveFacts) -> Iterator[Finding]:
         # The mode only binds the HA manager.
         anyway = "" if move.managed else f" set accept={MAINTENANCE.id},"
         end = f"end the maintenance: ha-manager crm-command node-maintenance disable {node.name}"
+        drains = (work.kind for work in move.state.work if work.emptied and work.subject == node.name)
+        if kind := node.cordon or next(drains, ""):
+            # The work checks what HA migrates back, which the plain command does not.
+            end = f"finish the {kind} of {node.name} (see pve.mobility.status)"
         yield MAINTENANCE.found(
             f"{node.name} is in HA maintenance mode",
             f"choose another target,{anyway} or {end}",

@@ -149,6 +149,19 @@ def test_a_return_waits_for_a_node_that_reboots(guest, features):
     assert_as_before(lab)
 
 
+def test_a_refused_return_names_the_guests_that_stay_off():
+    lab = drained({101: {}, 200: CONTAINER}, options={"stay": ["101"]})
+    with without_storage("nas"):
+        lab.advance(60)
+        assert "Until then, these stay off: 101 vm101." in role(lab, "returned", features=WITHOUT_HA)["msg"]
+
+
+def test_no_advice_ends_the_mode_of_a_drain_by_hand():
+    lab = drained({100: {}})
+    refusal = task(lab, "migrate", guest="100", target="pve1")["msg"]
+    assert "finish the drain of pve1" in refusal and "ha-manager" not in refusal
+
+
 def test_failback_stays_off_while_the_guests_node_is_silent():
     lab = drained({100: ONE_REPLICA})
     lab.cluster.cut_off(lab.cluster.nodes["pve3"])

@@ -11,6 +11,7 @@ from typing import Any
 
 from ...api.errors import Blocked, Conflict, MobilityError, TaskFailed
 from ...api.session import Session
+from ...common.quantity import format_short_list
 from ...model.cluster.resources import Guest, Resources
 from ...model.guests.placement import HOME
 from ...model.ha.maintenance import parse_maintenance
@@ -84,11 +85,7 @@ def _after_maintenance(
             way.end_maintenance(partial(_start_early, work), gives_up=gives_up)
         except Blocked as refusal:
             if not gives_up:
-                # HA would migrate its own guests off the node as soon as they run.
-                seen = read_resources(work.session)
-                managed = [guest.vmid for guest in seen.guests if guest.managed]
-                started = [] if way.check else _start_stopped_guests(work, seen, way.report, False, but=managed)
-                refusal.details |= {"changed": bool(started), "started": started}
+                _start_despite(refusal, way)
                 raise
             warnings.append(refusal.message)
         result = undo(way)
@@ -96,6 +93,19 @@ def _after_maintenance(
         error.details = way.added_to(error.details)
         raise
     return way.added_to(result | {"warnings": [*warnings, *result["warnings"]]})
+
+
+def _start_despite(refusal: Blocked, way: WayBack) -> None:
+    """Start the guests that can run in maintenance mode, and name the others: HA would migrate its own at once."""
+    seen = read_resources(way.work.session)
+    managed = [guest for guest in _owed_starts(way.work, seen) if guest.managed]
+    if off := [guest.label for guest in managed if not guest.running]:
+        refusal.message += f" Until then, these stay off: {format_short_list(off)}."
+    started = []
+    if not way.check:
+        but = [guest.vmid for guest in seen.guests if guest.managed]
+        started = _start_stopped_guests(way.work, seen, way.report, False, but=but)
+    refusal.details |= {"changed": bool(started), "started": started}
 
 
 def _start_early(work: DrainRecord) -> None:

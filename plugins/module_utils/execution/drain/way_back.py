@@ -179,7 +179,9 @@ class WayBack:
         if not objected:
             return set()
         may_borrow = may_borrow_failback(work.session)
-        loans = failback_loans(work.session, [guest.sid for guest in objected]) if may_borrow else []
+        loans = []
+        if may_borrow:
+            loans = failback_loans(work.session, [guest.sid for guest in objected])
         held = {loan.subject for loan in loans}
         for guest in objected:
             if guest.sid not in held:

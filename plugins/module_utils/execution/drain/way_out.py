@@ -64,7 +64,9 @@ def _require_kept_data_safe(session: Session, request: DrainRequest, result: dic
     now = read_surroundings(Records(session, place=request.record), [Loan(MAINTENANCE_MODE, request.node)])
     for guest in now.seen.guests:
         is_exposed = guest.vmid in left and guest.managed and guest.running
-        for node in now.kept_elsewhere(guest) if is_exposed else ():
+        if not is_exposed:
+            continue
+        for node in now.kept_elsewhere(guest):
             if node in now.online:
                 raise Blocked(
                     f"In maintenance mode, HA could migrate {guest.label} to {node}, over the data that its recovery"
