@@ -12,6 +12,7 @@ from ...api.errors import ApiError, Blocked
 from ...checks.devices import FORCED
 from ...checks.media import CLOUDINIT_NAME
 from ...checks.nodes import CORDONED
+from ...checks.receiving_pool import HEADROOM
 from ...checks.replication import HELD
 from ...common.quantity import format_short_list, join_with_and, singular_or_plural
 from ...model.cluster.resources import Guest
@@ -35,8 +36,8 @@ from .standstill import guests_failing_back, release_ha
 from .starts import Starter, owed_starts, run_inside, unsettled_starts
 from .takeover import removed_devices
 
-_ENDED_BY_RELEASE = frozenset(kind.id for kind in (HELD, CLOUDINIT_NAME))
-"""Findings that only check mode sees, because it leaves the holds and the old disks in place."""
+_ENDED_BY_RELEASE = frozenset(kind.id for kind in (HELD, CLOUDINIT_NAME, HEADROOM))
+"""Findings that only check mode sees, because it leaves the holds, the old disks and their reservations in place."""
 
 
 def reintegrate_node(run: Recovery) -> None:
