@@ -236,9 +236,7 @@ def check_ha_rules(move: MoveFacts) -> Iterator[Finding]:
             cause=cause,
         )
     for rule in move.rules:
-        # The rules of a migration by HA include those that the guest inherits from its partners.
-        applies = move.managed or move.guest.sid in rule.sids
-        if rule.type == "node-affinity" and rule.active and applies:
+        if rule.type == "node-affinity" and rule.active:
             yield from _check_node_affinity(move, rule)
     if move.precondition.dependents:
         partners = ", ".join(move.precondition.dependents)

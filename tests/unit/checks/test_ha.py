@@ -231,12 +231,6 @@ def test_what_holds_a_partner_is_said_with_its_remedy() -> None:
     assert finding.evidence == {"sid": "vm:105", "because": "passthrough-forced"}
 
 
-def test_a_guest_without_ha_is_not_judged_by_its_rules() -> None:
-    rule = home("pve1")
-    facts = replace(move(), rules=(replace(rule, sids=("vm:999",)),))
-    assert not ids(facts) & {"ha-node-affinity", "ha-preferred-node"}
-
-
 @pytest.mark.parametrize(
     ("rules", "allowed"),
     [
