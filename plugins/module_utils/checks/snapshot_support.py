@@ -59,7 +59,7 @@ def _finding(guest: Guest, disk: Disk, target: Storage | StoragePlace, form: str
     is_vm = guest.type == "qemu"
     remedy = None
     if is_vm and target.holds("qcow2"):
-        remedy = f"use move_disk with storage={target.id} and format=qcow2, which also converts it afterwards"
+        remedy = f"use move_disk with storage={target.id} and format=qcow2, now or after the move"
         if disk.kind is DiskKind.TPMSTATE:
             remedy += f"; for a TPM state, that needs qemu-server {format_version(TPM_FORMATS_SINCE)} or later"
     as_format = f" as {form}" if is_vm else ""
