@@ -11,7 +11,7 @@ from ..common.quantity import format_duration
 
 Row = Mapping[str, Any]
 """How far a guest is: ``vmid``, ``name``, ``state``, and what ``plugin_utils/terminal/progress.py`` shows."""
-PLUS_DISKS = " plus seconds to switch local disks"
+PLUS_DISKS = " plus a few seconds to switch local disks"
 """What the pause that QEMU reports leaves out."""
 
 
