@@ -19,6 +19,9 @@ from ..plugin_utils.reports.drift import write_steps
 from ..plugin_utils.terminal.printer import ask_for_yes
 from ..plugin_utils.wanted import WantedAction, report_paths
 
+_HOW_ROLES_ALLOW = {"pve.mobility.zfs_storage": "zfs_storage_allow_stop=true"}
+"""By role, the variable for the only steps that it does not allow by itself."""
+
 
 class ActionModule(WantedAction):
     """It only connects to a node whose guests need that. Its reports are written whatever the work came to."""
@@ -41,7 +44,8 @@ class ActionModule(WantedAction):
         return result | {"report": written}
 
     def work_of(self, module: ModuleType) -> Work:
-        return partial(module.work, confirm=_confirm)
+        how_to_allow = _HOW_ROLES_ALLOW.get(self._vars.get("ansible_role_name", ""), "")
+        return partial(module.work, confirm=_confirm, how_to_allow=how_to_allow)
 
 
 def _confirm(question: str) -> bool:

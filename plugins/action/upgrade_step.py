@@ -38,7 +38,7 @@ from ..plugin_utils.run_marks import read_note, write_note
 from ..plugin_utils.task_files import require_loadable
 from ..plugin_utils.upgrade_output import UpgradeTerminal
 from ..plugin_utils.upgrade_results import parts_of_round, result_of_host, upgraded_nodes
-from ..plugin_utils.upgrade_series import Series, aim_of, confined_to
+from ..plugin_utils.upgrade_series import Series, aim_of, confined_to, require_known_batch
 from ..plugin_utils.versions_file import read_versions_file, write_versions_file
 from .upgrade_report import without_secrets
 
@@ -90,13 +90,14 @@ class ActionModule(InventoryAction):
 
     def _look(self, call: Call, variables: dict[str, Any]) -> dict[str, Any]:
         """Take the first step, and decide whether the play confines the role to a batch."""
+        require_known_batch(self._vars)
         play = read_play_nodes(self, call.session, self._registered("inventory").get("hosts", {}))
         found = {"changed": False, "play_nodes": dict(play.of_batch)}
         with self._series() as series:
             series.has_failed = False
             if not play.is_partial or variables["nodes"] or variables["state"] == "abandoned":
                 return found | self._step(call, variables)
-            batch = series.begin(play, aim_of(variables))
+            batch = series.begin(play, aim_of(variables), self._vars["hostvars"])
             found["batch"] = serialize(batch)
             if reason := series.reason_to_skip(variables["max_nodes"]):
                 return found | {"left_alone": reason}
@@ -192,6 +193,8 @@ class ActionModule(InventoryAction):
     def _outcome(self) -> Mapping[str, Any]:
         """Return the result of the step ``close``, or what stands for it if that had nothing to report."""
         run = self._registered("run")
+        if run.get("failed"):
+            return {}
         if run.get("left_alone"):
             text = f"This batch upgrades nothing: {run['left_alone']}."
             return {"answer": text, "lines": [(text, "yellow")], "remaining": run["batch"]["nodes"]}

@@ -169,7 +169,7 @@ SPEC = spec(
 )
 
 
-def work(call: Call, confirm: Confirm | None = None) -> dict[str, Any]:
+def work(call: Call, confirm: Confirm | None = None, how_to_allow: str = "") -> dict[str, Any]:
     return repair(
         call.session,
         call.params,
@@ -177,6 +177,7 @@ def work(call: Call, confirm: Confirm | None = None) -> dict[str, Any]:
         speeds=port_speeds(call.params["host_facts"]),
         check=call.check,
         confirm=confirm if call.params["ask"] else None,
+        how_to_allow=how_to_allow,
     )
 
 

@@ -6,6 +6,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from itertools import takewhile
 
 from ansible import context
 from ansible.constants import LOCALHOST
@@ -21,6 +22,7 @@ class PlayNodes:
     """The nodes of one cluster in a play. All is empty if the play is for none of them, such as one for localhost.
 
     :ivar of_batch: by host, the nodes of the current batch that have not failed.
+    :ivar earlier: by host, the nodes of the batches before it, also those that have failed.
     :ivar others: the nodes of the other batches that have not failed.
     :ivar outside_limit: the host of each node that ``--limit`` leaves out.
     :ivar is_partial: whether the batch or the limit leaves out a node.
@@ -28,6 +30,7 @@ class PlayNodes:
     """
 
     of_batch: Mapping[str, str] = field(default_factory=dict)
+    earlier: Mapping[str, str] = field(default_factory=dict)
     others: tuple[str, ...] = ()
     outside_limit: Mapping[str, str] = field(default_factory=dict)
     is_partial: bool = False
@@ -68,8 +71,10 @@ def read_play_nodes(action: InventoryAction, session: Session, main_hosts: Mappi
         return PlayNodes()
     of_batch = {host: nodes[host] for host in batch if host in nodes}
     others = [host for host in running if host in nodes and host not in batch] if play.serial else []
+    before_batch = takewhile(lambda host: host not in batch, running)
     return PlayNodes(
         of_batch=of_batch,
+        earlier={host: nodes[host] for host in before_batch if host in others},
         others=tuple(nodes[host] for host in others if host in variables["ansible_play_hosts"]),
         outside_limit=outside_limit,
         is_partial=bool(outside_limit) or set(of_batch.values()) != set(nodes.values()),

@@ -11,22 +11,25 @@ Row = Mapping[str, Any]
 
 
 def parts_of_round(listed: Iterable[Row], nodes: Sequence[Row], hooks: Collection[str]) -> list[dict[str, Any]]:
-    """Return the parts of a round: one for each hook and node, and one for the steps in between.
+    """Return the parts of a round: one for each hook and node, with the steps before it, and one for the rest.
 
     :param listed: ``rolling_upgrade_round_steps``.
     :param nodes: ``rolling_upgrade_step`` of each node of the round.
     """
     parts: list[dict[str, Any]] = []
+    calls: list[dict[str, str]] = []
     for row in listed if nodes else ():
         if "hook" in row and row["hook"] not in hooks:
             continue
-        if "step" not in row:
-            parts += [{"name": row["hook"], "step": node} for node in nodes]
+        if "step" in row:
+            names = [node["node"] for node in nodes] if row.get("each_node") else [""]
+            calls += [{"step": row["step"], "node": name} for name in names]
             continue
-        if not parts or "calls" not in parts[-1]:
-            parts.append({"name": "steps", "calls": []})
-        names = [node["node"] for node in nodes] if row.get("each_node") else [""]
-        parts[-1]["calls"] += [{"step": row["step"], "node": name} for name in names]
+        for node in nodes:
+            parts.append({"name": row["hook"], "step": node, "calls": calls})
+            calls = []
+    if calls:
+        parts.append({"name": "steps", "calls": calls})
     return parts
 
 

@@ -39,6 +39,7 @@ from .replication import (
 from .scope import Scope
 from .skipped_disks import how_to_include
 from .space import check_snapshot_space, needs_by_storage
+from .storage_ids import BY_THE_ROLE
 
 DURATION = Kind("replica-duration", Severity.WARN, "give the job a longer interval, a faster link or a higher rate")
 BUSY = Kind("replica-queue", Severity.WARN, "use longer intervals for the jobs, or spread the guests over more nodes")
@@ -394,10 +395,7 @@ def _remedy_for_other_id(state: ClusterState, name: str, target: str) -> str | N
     """Return the remedy if the target has the dataset of a storage under another ID; otherwise None."""
     aliases = storage_aliases(state.storages, name)
     for other in (storage for storage in state.storages if storage.id in aliases and storage.on(target)):
-        return (
-            f"{other.id} is the same dataset there, so give the guest's disks and snapshots one ID: the role"
-            " zfs_storage does that with zfs_storage_move_disks: true"
-        )
+        return f"{other.id} is the same dataset there, so give the guest's disks and snapshots one ID, {BY_THE_ROLE}"
     return None
 
 

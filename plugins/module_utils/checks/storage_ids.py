@@ -15,6 +15,11 @@ from .finding import Finding, Kind, Severity
 from .scope import Scope
 
 PER_NODE = Kind("storage-per-node", Severity.WARN)
+BY_THE_ROLE = (
+    "with the role zfs_storage: first list each ZFS dataset that is to keep its disks in zfs_storage_standard, because"
+    " the others are emptied, then set zfs_storage_move_disks: true"
+)
+"""How a dataset gets one ID. Checks do not know the user's standard, so they cannot name what it leaves out."""
 
 
 def other_id_on(state: ClusterState, storage: Storage, node: str) -> str | None:
@@ -37,11 +42,7 @@ def check_pools_with_several_ids(scope: Scope) -> Iterator[Finding]:
         if any(everywhere == set(names) for names in nodes.values()):
             continue
         places = [f"{name} on {format_short_list(names)}" for name, names in nodes.items() if names]
-        how = (
-            "with the role zfs_storage and zfs_storage_move_disks: true"
-            if kind == ZFS
-            else "and give the disks that ID with move_disk"
-        )
+        how = BY_THE_ROLE if kind == ZFS else "and give the disks that ID with move_disk"
         yield PER_NODE.found(
             f"the pool {pool} is the storage {join_with_and(places)}, so guests can neither be replicated nor migrate"
             " between these nodes as they are",

@@ -7,9 +7,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from ...module_utils.common.quantity import format_count, format_duration
+from ...module_utils.common.propstring import natural_sort_key
+from ...module_utils.common.quantity import format_count, format_duration, format_short_list
 from ...module_utils.work.report import label_of
-from .columns import WIDTH, is_unbroken, table, table_with_reasons
+from .columns import WIDTH, fit, is_unbroken, table, table_with_reasons
 from .guests import ROWS_WITH_DOWNTIME
 
 _PLUS_BOOT = "+ boot"
@@ -22,6 +23,7 @@ def summary_lines(report: Mapping[str, Any]) -> Iterator[str]:
         yield ""
         for lines in table(_node_rows(report), WIDTH):
             yield from lines
+        yield from _homing_lines(report)
     if guests := list(_guest_rows(report)):
         yield ""
         for lines in table_with_reasons([("Guest", "Downtime", "How", ""), *guests], WIDTH):
@@ -39,6 +41,17 @@ def _node_rows(report: Mapping[str, Any]) -> list[tuple[str, ...]]:
     return [(*cells[: -len(_PHASES)], total) for cells, total in zip(rows, totals, strict=True)]
 
 
+def _homing_lines(report: Mapping[str, Any]) -> Iterator[str]:
+    """Yield the nodes that the rows "guests migrated back" stand for, which would make the table too wide."""
+    targets: set[str] = set()
+    for row in report["nodes"]:
+        if "homing " in row["name"]:
+            targets.update(move["target"] for move in (*row["moves"], *row["home"]) if move["state"] == "moved")
+    if targets:
+        names = format_short_list(sorted(targets, key=natural_sort_key))
+        yield from fit(f"  Guests migrated back to {names}.", WIDTH)
+
+
 def node_line(row: Mapping[str, Any]) -> str:
     """Return the row of one node without a table, such as ``pve1  done  9.1.4 → 9.2.11  migrations 2  drain 2 min``."""
     name, state, version, *figures = _node_cells(row)
@@ -50,7 +63,6 @@ def _node_cells(row: Mapping[str, Any]) -> tuple[str, ...]:
     version = row["before"] if row["after"] in ("", row["before"]) else f"{row['before']} → {row['after']}"
     migrated = sum(move["state"] == "moved" for move in (*row["moves"], *row["home"]))
     times = (format_duration(row["times"][phase]) if phase in row["times"] else "" for phase in _PHASES)
-    # The nodes to which guests have returned would make the table too wide.
     title = "guests migrated back" if "homing " in row["name"] else row["title"]
     return (title, row["state"], version, str(len(row["packages"]) or ""), str(migrated or ""), *times)
 

@@ -26,7 +26,9 @@
   pve.mobility.drain_storage:
     storage: "{{ drain_storage_storage }}"
     targets: "{{ drain_storage_targets }}"
-    nodes: &nodes "{{ drain_storage_inventory.batch if drain_storage_inventory.outside_limit | default({}) else drain_storage_nodes }}"
+    # After an ignored failure, the batch is undefined. That fails this task, instead of meaning all nodes.
+    nodes: &nodes >-
+      {{ drain_storage_inventory.batch if drain_storage_inventory is not skipped and drain_storage_inventory.outside_limit else drain_storage_nodes }}
     exclude: "{{ drain_storage_exclude }}"
     bwlimit: "{{ omit if drain_storage_bwlimit | string == '0' else drain_storage_bwlimit }}"
     reserve: "{{ drain_storage_reserve }}"

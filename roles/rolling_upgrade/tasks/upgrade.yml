@@ -19,4 +19,4 @@
 - name: Upgrade the nodes, or give the upgrade up
   ansible.builtin.include_tasks:
     file: "{{ 'upgrade_abandoned.yml' if rolling_upgrade_state == 'abandoned' else 'upgrade_nodes.yml' }}"
-  when: rolling_upgrade_run.left_alone == ''
+  when: rolling_upgrade_run is succeeded and rolling_upgrade_run.left_alone == ''

@@ -3,14 +3,11 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
 # Runs the user's file of tasks rolling_upgrade_hook for rolling_upgrade_node.
-- name: Check that it is the turn of the hook
-  pve.mobility.upgrade_step:
-    step: allow_hook
-    node: "{{ rolling_upgrade_node }}"
-    hook: "{{ rolling_upgrade_hook }}"
-    began: "{{ rolling_upgrade_run.began }}"
-  delegate_to: "{{ rolling_upgrade_host }}"
-  register: rolling_upgrade_turn
+- name: Take the steps up to the hook, and check that it is its turn
+  ansible.builtin.import_tasks: upgrade_steps.yml
+  vars:
+    rolling_upgrade_last_calls:
+      - {step: allow_hook, node: "{{ rolling_upgrade_node }}", hook: "{{ rolling_upgrade_hook }}"}
 
 - name: Run the hook
   when: rolling_upgrade_turn.due

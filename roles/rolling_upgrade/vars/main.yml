@@ -6,6 +6,9 @@
 rolling_upgrade_shell: "{{ rolling_upgrade_inventory.hosts[rolling_upgrade_run.shell] | default(rolling_upgrade_run.shell) }}"
 rolling_upgrade_unknown: "{{ rolling_upgrade_run.waiting | reject('in', rolling_upgrade_needs) }}"
 
+# The result of the step allow_hook, which is the last one before each hook.
+rolling_upgrade_turn: "{{ rolling_upgrade_taken.results[-1] }}"
+
 # For the user's own tasks.
 rolling_upgrade_node: "{{ rolling_upgrade_step.node }}"
 rolling_upgrade_host: "{{ rolling_upgrade_inventory.hosts[rolling_upgrade_node] | default(rolling_upgrade_node) }}"
@@ -29,7 +32,6 @@ rolling_upgrade_stages:
   - "{{ 'upgrade_owed.yml' if 'after_drain' in rolling_upgrade_run.hooks and rolling_upgrade_run.resumes else [] }}"
   - upgrade_rounds.yml
   - "{{ 'upgrade_last_moves.yml' if rolling_upgrade_has_drain_hooks else [] }}"
-  - "{{ 'upgrade_owed.yml' if 'after_drain' in rolling_upgrade_run.hooks else [] }}"
   - upgrade_complete.yml
   - "{{ 'upgrade_versions.yml' if rolling_upgrade_save_versions else [] }}"
 rolling_upgrade_round_file: "{{ 'upgrade_round_and_moves.yml' if rolling_upgrade_has_drain_hooks else 'upgrade_round.yml' }}"

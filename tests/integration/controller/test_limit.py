@@ -106,3 +106,16 @@ def test_storage_roles_leave_the_other_nodes_alone(tmp_path):
         ok(limited(site, "drain_storage", drain_storage_storage="old", drain_storage_targets=["tank"]))
         assert lab.api("/nodes/pve1/qemu/101/config")["scsi0"].startswith("old:")
         assert lab.api("/nodes/pve2/qemu/102/config")["scsi0"].startswith("tank:")
+
+
+@pytest.mark.long
+def test_an_ignored_failure_to_find_the_batch_drains_no_storage(tmp_path):
+    storages = {name: {"type": "zfspool", "pool": name} for name in ("old", "tank")}
+    guests = {101: {"node": "pve1", "disk": "old:1G"}}
+    role = {"role": "pve.mobility.drain_storage", "drain_storage_storage": "old", "drain_storage_targets": ["tank"]}
+    play = {"hosts": "pve_nodes", "gather_facts": False, "ignore_errors": True, "roles": [role]}
+    play["module_defaults"] = {"pve.mobility.node_hosts_info": {"api_timeout": "soon"}}
+    with running_lab({"nodes": ["pve1", "pve2"], "storages": storages, "guests": guests}) as lab:
+        site = Site(lab, tmp_path)
+        assert "Drain the storage" in site.run(site.write("play.yml", [play]), "--limit", "pve2")
+        assert lab.writes() == []

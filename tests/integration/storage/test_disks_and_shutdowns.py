@@ -55,7 +55,7 @@ def test_a_snapshot_that_has_kept_the_old_id_is_found_before_a_job_exists():
     succeeds(lab, "move_disk", **MOVE, allow_stop=True, accept=["disk-snapshots-stay"])
     (found,) = task(lab, "replication_job", guest="100", target="pve1")["findings"]
     assert (found["id"], lab.get("/cluster/replication")) == ("replica-storage", [])
-    assert "zfs_storage_move_disks" in found["remedy"]
+    assert found["remedy"].index("zfs_storage_standard") < found["remedy"].index("zfs_storage_move_disks")
 
 
 def test_without_a_shell_the_guest_is_not_touched():

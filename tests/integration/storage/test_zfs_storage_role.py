@@ -35,6 +35,8 @@ def test_disks_only_move_with_consent_to_the_shutdowns(tmp_path):
         refused = play(file, lab, variables=variables)
         assert (refused.code, shutdowns()) == (2, []), refused.text
         assert "zfs_storage_allow_stop: true" in refused.text
+        assert "zfs_storage_allow_stop=true" in refused.text
+        assert "allow=" not in refused.text
         done = play(file, lab, variables=variables | {"zfs_storage_allow_stop": True})
         assert (done.code, shutdowns()) == (0, ["105", "200"]), done.text
         assert {row["storage"] for row in lab.api("/storage")} == {"tank", "old"}

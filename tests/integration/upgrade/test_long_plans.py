@@ -8,6 +8,7 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.common.quantity import format_duration
 from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.play_batch import PlayBatch
+from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.summary import summary_lines
 from tests.helpers.upgrade_job import Job
 from tests.integration.upgrade import steps
 
@@ -61,3 +62,4 @@ def test_a_resumed_upgrade_reports_the_time_since_its_start_and_where_guests_ret
     assert report["totals"]["seconds"] < 3600 < report["totals"]["elapsed_s"] < 5400
     assert f"done in {format_duration(report['totals']['elapsed_s'])}" in report["headline"]
     assert report["nodes"][-1]["title"] == "guests migrated back to pve1"
+    assert "  Guests migrated back to pve1." in summary_lines(report)

@@ -188,3 +188,43 @@ def test_two_calls_in_a_batch_reach_their_own_goals(tmp_path):
     with site_in(tmp_path, node_defaults=node, guests={}) as site:
         said = ok(run(site, "--limit", "pve2", tasks=tasks))
         assert re.findall(r"pve2 +is in service with (\d)", said) == ["8", "9"]
+
+
+@pytest.mark.long
+def test_two_nodes_with_four_hooks_print_few_lines_and_end_with_the_summary(tmp_path):
+    with site_in(tmp_path) as site:
+        variables = {"rolling_upgrade_auto": True, "rolling_upgrade_nodes": NODES[:2]}
+        hooks = ["before_drain", "before", "after", "after_drain"]
+        for hook in hooks:
+            variables[f"rolling_upgrade_{hook}"] = site.write(f"{hook}.yml", [{"debug": {"msg": hook}}])
+        play = {"hosts": "pve_nodes", "gather_facts": False, "roles": ["pve.mobility.rolling_upgrade"]}
+        file = site.write("play.yml", [play | {"vars": variables}])
+        said = ok(site.run(file, environment={"XDG_STATE_HOME": str(tmp_path)}))
+        assert re.findall(r'"msg": "(\w+)"', said) == hooks * 2
+        assert "2 of 2 nodes done" in said.rpartition("TASK [")[2]
+        # Half of what release 1.7.0 printed.
+        assert len(said.splitlines()) <= 282, said
+
+
+@pytest.mark.long
+def test_an_ignored_failure_to_find_the_hosts_plans_no_node(tmp_path):
+    defaults = {
+        "pve.mobility.node_hosts_info": {"api_timeout": "{{ 'soon' if inventory_hostname == 'pve1' else omit }}"}
+    }
+    with site_in(tmp_path) as site:
+        said = ok(run(site, "--limit", "pve1,pve2", ignore_errors=True, module_defaults=defaults))
+        assert "unknown which nodes" in said
+        assert "pve1 has failed in an earlier batch" in said
+        assert site.lab.writes() == []
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("variable", ["pve_api_timeout", "rolling_upgrade_max_nodes"])
+def test_no_batch_follows_a_rescued_failure_of_the_first_tasks(tmp_path, variable):
+    role = {"include_role": {"name": "pve.mobility.rolling_upgrade"}, "vars": {"rolling_upgrade_auto": True}}
+    block = {"block": [role], "rescue": [{"debug": {}}]}
+    with site_in(tmp_path) as site:
+        site.hosts["pve1"][variable] = "no number"
+        said = ok(run(site, "--limit", "pve1,pve2", post_tasks=[], tasks=[block]))
+        assert "pve1 has failed in an earlier batch" in said
+        assert site.lab.writes() == []

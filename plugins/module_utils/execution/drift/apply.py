@@ -43,9 +43,11 @@ def run(
     speeds: PortSpeeds,
     check: bool = False,
     confirm: Confirm | None = None,
+    how_to_allow: str = "",
 ) -> dict[str, Any]:
     """Plan and repair the drift of the cluster, and return the result of ``apply``.
 
+    :param how_to_allow: what the plan advises instead of ``allow``, for a role that has no such option.
     :raises MobilityError: drift is left; the details of the error are the whole result.
     """
     wanted = read_wanted(options["wanted"])
@@ -79,7 +81,7 @@ def run(
             work.seen = _compare_completely(session, wanted)
         before = after = list(compared_items(work.seen, speeds))
         steps, plan = _plan_steps(work, allow)
-        estimate = _show_plan(work, steps, plan)
+        estimate = _show_plan(work, steps, plan, how_to_allow)
         if not check:
             steps = _confirm_steps(work, steps, plan, confirm)
             if earlier is not None:
@@ -149,7 +151,7 @@ def _carry_out(work: ApplyRun, steps: Sequence[ApplyStep]) -> bool:
     return bool(planned)
 
 
-def _show_plan(work: ApplyRun, steps: Sequence[ApplyStep], plan: str) -> dict[str, int]:
+def _show_plan(work: ApplyRun, steps: Sequence[ApplyStep], plan: str, how_to_allow: str) -> dict[str, int]:
     """Print the plan, and return the estimate for the steps that may be taken."""
     planned = [step for step in steps if step.state == PLANNED]
     estimate = {
@@ -160,16 +162,17 @@ def _show_plan(work: ApplyRun, steps: Sequence[ApplyStep], plan: str) -> dict[st
         effort = _format_effort(**estimate)
         work.say(f"Plan {plan}: {len(planned)} of {format_count(len(steps), 'step')} can be taken{effort}")
     for step in steps:
-        _show_step(work, step)
+        _show_step(work, step, how_to_allow)
     if why := consent.why_id_is_needed(work.seen, [step for step in steps if not step.why]):
         work.say(f"  {why}, which needs plan={plan}.", "yellow")
     return estimate
 
 
-def _show_step(work: ApplyRun, step: ApplyStep) -> None:
+def _show_step(work: ApplyRun, step: ApplyStep, how_to_allow: str) -> None:
+    needs = how_to_allow or f"allow={','.join(step.as_dict()['needs'])}"
     notes = {
         PLANNED: _format_effort(step.bytes, step.seconds, step.downtime_s),
-        NOT_ALLOWED: f"  (needs allow={','.join(step.as_dict()['needs'])})",
+        NOT_ALLOWED: f"  (needs {needs})",
         IMPOSSIBLE: f"  ({step.why})",
     }
     text = f"  {step.area:<9}  {step.state:<11}  {step.what}{notes[step.state]}"
