@@ -89,7 +89,10 @@
   vars:
     zfs_storage_facts: *facts
     zfs_storage_accepted: *accept
-  when: zfs_storage_move_disks | bool
+  when:
+    - zfs_storage_move_disks | bool
+    # A play with ignore_errors gets this far. If the hosts are unknown, any limit may leave out a node.
+    - zfs_storage_inventory.outside_limit | default(ansible_limit | default('')) | length == 0
 
 - name: Check what is left
   pve.mobility.zfs_storage_info:
