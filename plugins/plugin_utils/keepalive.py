@@ -11,6 +11,7 @@ import subprocess
 from functools import cache
 from typing import Any
 
+from ..module_utils.api.rehearsal import is_rehearsal
 from ..module_utils.common.ignoring import ignoring
 
 _INTERVAL_S = 15
@@ -19,7 +20,8 @@ _INTERVAL_S = 15
 
 def keep_alive(connection: Any) -> None:
     """Set ``ServerAliveInterval`` for a connection of Ansible, unless the user has set it."""
-    if connection.transport != "ssh":
+    # A rehearsal would report each call of the real ssh as refused.
+    if connection.transport != "ssh" or is_rehearsal():
         return
     arguments = " ".join(
         connection.get_option(name) or "" for name in ("ssh_args", "ssh_common_args", "ssh_extra_args")

@@ -24,3 +24,10 @@ def test_a_playbook_is_rehearsed_and_nobody_is_notified(tmp_path: Path, capfd: p
     assert "No guest and no disk was lost" in printed
     assert any(story["path"][0] == "pve2" for story in json.loads(report.read_text(encoding="utf-8"))["stories"])
     assert not got
+
+
+@pytest.mark.always
+def test_our_own_commands_on_nodes_are_not_reported_as_refused(capfd: pytest.CaptureFixture[str]) -> None:
+    code = main(["rehearse", "--cluster=small", "--", "ansible", "pve1", "-m", "pve.mobility.node_identity_info"])
+    printed = capfd.readouterr().out
+    assert code == 0 and "pve1 | SUCCESS" in printed and "Not really tried" not in printed, printed
