@@ -205,7 +205,7 @@ class DrainRecord(ExitStack):
             failback is off still have to return.
         """
         record = self.require_lease().record
-        leaving = debts_for_departures(self.records, record, _first_sources(moves, snapshot), snapshot.config)
+        leaving = debts_for_departures(self.records, record, _present_sources(moves, snapshot), snapshot.config)
         steered = {int(loan.subject.partition(":")[2]) for loan in loans_of_kind(record, FAILBACK_OFF)}
         earlier = tuple(debt for debt in record.away if not afresh or debt.vmid in steered)
         away = merge_recorded_guests(earlier, leaving)
@@ -315,18 +315,22 @@ def unrecorded_drains(session: Session, recorded: Iterable[WorkRecord]) -> list[
     return found
 
 
-def _first_sources(moves: Iterable[Move], snapshot: ClusterState) -> dict[int, str]:
+def _present_sources(moves: Iterable[Move], snapshot: ClusterState) -> dict[int, str]:
+    """Return the first sources of the guests that are there. For others, the plan is out of date."""
+    sources = _first_sources(moves)
+    guests = filter(None, map(snapshot.guest, sources))
+    return {guest.vmid: guest.node for guest in guests if guest.node == sources[guest.vmid]}
+
+
+def _first_sources(moves: Iterable[Move]) -> dict[int, str]:
     """Return by VMID the node that each guest leaves, for requested moves and those taken along.
 
     A guest that maintenance mode moves only counts if it is owed a disc.
 
-    A guest that moves twice comes from the source of its first move. If it is not there, the plan is out of date, and
-    that node is not its home.
+    A guest that moves twice comes from the source of its first move.
     """
     recorded = [move for move in moves if move.how in (How.REQUEST, How.ALONG) or move.discs]
-    sources = {move.guest: move.source for move in reversed(recorded)}
-    guests = filter(None, map(snapshot.guest, sources))
-    return {guest.vmid: guest.node for guest in guests if guest.node == sources[guest.vmid]}
+    return {move.guest: move.source for move in reversed(recorded)}
 
 
 def _journal_id(state: RunState) -> str:
