@@ -12,6 +12,7 @@ from itertools import groupby
 from ...common.quantity import format_count, format_duration
 from ...model.moves.move import Mode
 from ...model.state import ClusterState
+from ..placement.budgets import budgets_of
 from ..placement.plan import Fate, Plan
 from .planner import plan_upgrade
 from .policy import UpgradePolicy
@@ -67,6 +68,7 @@ def _plan_with_stay(
     refused = {guest.vmid for guest in state.guests if homes.get(guest.vmid, guest.node) != guest.node}
     # Guests that go down for lack of memory would otherwise be copied to the room that the others leave.
     down = {stay.guest for stay in plan.stays if stay.fate is Fate.STOP}
+    refused |= _beyond_max_down(state, policy, plan, vmids - refused - down, down)
     vmids = vmids - refused
     for _attempt in range(_ATTEMPTS):
         words = (*policy.stay, *_as_ranges(vmids))
@@ -79,6 +81,24 @@ def _plan_with_stay(
             break
         vmids = following
     return best
+
+
+def _beyond_max_down(
+    state: ClusterState, policy: UpgradePolicy, plan: Plan, vmids: set[int], down: set[int]
+) -> set[int]:
+    """Return the guests that ``max_down`` does not let go down with their node. Those that copy most go first."""
+    sent = _bytes_by_guest(plan)
+    budgets = budgets_of(state.guests, policy.max_down)
+    refused = set()
+    for node in plan.nodes:
+        here = {guest.vmid for guest in state.guests_on(node)}
+        staying = here & down
+        for vmid in sorted(here & vmids, key=lambda vmid: (-sent[vmid], vmid)):
+            if any(budget.excess([vmid], staying) for budget in budgets):
+                refused.add(vmid)
+            else:
+                staying.add(vmid)
+    return refused
 
 
 def _as_ranges(vmids: Collection[int]) -> list[str]:
