@@ -87,9 +87,9 @@ def test_a_limit_in_a_playbook_of_the_user_skips_the_imported_play(site):
     assert site.lab.requests() == []
 
 
-def limited(site, role, **variables):
+def limited(site, role, ignore_errors=False, **variables):
     play = {"hosts": "pve_nodes", "gather_facts": False, "vars": variables, "roles": [f"pve.mobility.{role}"]}
-    return site.run(site.write("play.yml", [play]), "--limit", "pve2")
+    return site.run(site.write("play.yml", [play | {"ignore_errors": ignore_errors}]), "--limit", "pve2")
 
 
 @pytest.mark.long
@@ -100,6 +100,8 @@ def test_storage_roles_leave_the_other_nodes_alone(tmp_path):
         site = Site(lab, tmp_path)
         standard = {"zfs_storage_standard": {"new": {"pool": "tank/new"}}, "zfs_storage_create_datasets": True}
         assert "--limit leaves out pve1" in limited(site, "zfs_storage", **standard, zfs_storage_move_disks=True)
+        assert lab.writes() == []
+        limited(site, "zfs_storage", ignore_errors=True, **standard, zfs_storage_move_disks=True)
         assert lab.writes() == []
         ok(limited(site, "zfs_storage", **standard))
         assert lab.api("/storage/new")["nodes"] == "pve2"
