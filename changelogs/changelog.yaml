@@ -1725,8 +1725,8 @@ releases:
         a migration.
       - rolling_upgrade - the report names a guest that was to stay, and that HA has
         recovered to another node.
-      - rolling_upgrade - the reported downtime of a guest no longer includes the shutdowns
-        of the guests before it.
+      - rolling_upgrade - the reported downtime of a guest no longer includes the
+        shutdowns of the guests before it.
       - rolling_upgrade, drain - a guest stayed off if its node's shutdown had stopped
         it, or if HA had taken it to another node after the run had shut it down.
       - status - names each guest that an interrupted restart migration has left off.
@@ -1844,3 +1844,159 @@ releases:
         name: play_hosts
         namespace: null
     release_date: '2027-01-01'
+  1.8.0:
+    changes:
+      bugfixes:
+      - SSH - set ``ServerAliveInterval`` for commands on nodes, unless you have set
+        it. A power cut during a command could hang the run for two hours.
+      - audit, migrate - find the old cloud-init volume on which HA's failback fails
+        without end, also in check mode. It counted as a replica.
+      - drain, rolling_upgrade - judge the partner of an HA-managed guest by HA's
+        current status. A pair was refused because of a guest that had already left
+        the target.
+      - drain, rolling_upgrade - only record a node as a guest's home if the guest
+        is there. An outdated plan could give it another home.
+      - drain_storage, migration_network and zfs_storage roles - obey ``--limit``
+        in a play for nodes. They moved disks, measured and created datasets on the
+        other nodes too. ``zfs_storage_move_disks`` refuses such a limit.
+      - evacuate_node, drain_node - apply hooks, ``proof``, ``exclude``, ``max_down``,
+        ``max_pause`` and parallel limits to the guests that HA brings back, or refuse
+        the return. They were ignored for these guests.
+      - failover_check - round the age of a copy as the summary does. A guest could
+        lose more than the stated maximum.
+      - lab - apply a group's ``nofailback`` to requests, and fail a live migration
+        to a node without quorum. The lab dropped such requests, and completed such
+        migrations.
+      - login - advise each host at most once, and also a node's other name in the
+        inventory. Two refusals could name each other's host.
+      - login - report why the controller cannot use the API, such as an untrusted
+        certificate. A play for nodes reported that they lack proxmoxer.
+      - migrate, drain - advise finishing the drain that keeps a target in maintenance
+        mode. The advised ``ha-manager`` command skipped the checks of the return.
+      - migrate, drain - treat an ISO as local if its directory is marked as shared,
+        but the target lacks the file. The VM did not start there.
+      - migrate, drain, failover_info - do not report ``snippet-local`` for a VM without
+        a cloud-init drive, which reads no snippet.
+      - migrate, drain, rolling_upgrade - let a VM with ``hugepages`` use the huge
+        pages that its target has reserved, and only warn if SSH cannot show them.
+        They were counted twice, so the migration was refused.
+      - migrate, preflight - never advise the HA state ``ignored``. It left a running
+        guest without HA.
+      - migration_network, audit - warn if the migration network shares a physical
+        port with each of corosync's links. A VLAN on corosync's card counted as separate.
+      - move_disk - also convert a TPM state to ``format``, from qemu-server 9.0.26
+        on. A Windows 11 VM could take no snapshots after its move to NFS or a directory.
+        With ``disk=all``, a running VM whose TPM state is already on the storage
+        only gets a warning, and so does each VM while another node is older.
+      - move_disk - name the running task that holds the lock of a guest. It offered
+        ``qm unlock`` during a snapshot.
+      - move_disk, drain_storage - keep a cloud-init drive raw on LVM with volume
+        chains. Its move failed as qcow2.
+      - recover_node - name the devices that the recovery has removed when the node
+        returns. The guest came home without them, and without a word.
+      - roles - work in each batch of ``serial``. A second batch with several hosts
+        took the result of the first.
+      - rolling_upgrade - ask for the start of HA-managed guests right after their
+        freeze. A needless pause of 12 s lengthened the time in which a power cut
+        leaves them off.
+      - rolling_upgrade - fail and name a guest that was to stay, if HA has recovered
+        it on another node. The run ended without an error, with a VM away from its
+        device.
+      - rolling_upgrade - from 8.4 to 9, let a return against the priorities of a
+        ``nofailback`` group wait for the last node. The upgrade failed halfway.
+      - rolling_upgrade - keep the same memory reserve on the way home as on the way
+        out. ``homing=end`` could fill a node.
+      - rolling_upgrade - report the time of a resumed upgrade from its first start,
+        also as ``totals.elapsed_s``. It left out the step that was interrupted.
+      - rolling_upgrade - stay open while a guest's home is only out of reach for
+        now. The run ended without the guest.
+      - rolling_upgrade - turn ``ha-auto-rebalance`` off for the whole upgrade. The
+        balancer could take the place to which a guest was just migrating, and the
+        upgrade failed halfway.
+      - rolling_upgrade role - report each upgraded node as changed. Only one host
+        notified its handlers.
+      - rolling_upgrade, drain, migrate, failover_info - apply a node affinity rule
+        to the partners of its guests, as HA does. HA took a partner back, and the
+        upgrade failed halfway.
+      - rolling_upgrade, node_restart - name a guest's second copy with both nodes.
+        The advice was to migrate the guest.
+      - zfs_storage and migration_network roles - read switches such as ``-e zfs_storage_allow_stop=false``
+        as booleans. The text counted as true.
+      - zfs_storage role - name the role's variables in a refusal. It advised ``allow``,
+        which the role does not have.
+      - zfs_storage role and zfs_storage_info - accept disks on a storage that the
+        standard does not name. They advised emptying ``local-zfs``.
+      deprecated_features:
+      - drain_hooks - the steps ``start``, ``decide`` and ``total`` of this internal
+        module are deprecated. The role ``drain_node`` no longer uses them.
+      - 'zfs_storage role - from version 2.0.0 on, ``zfs_storage_move_disks`` will
+        not empty storages that the standard does not name. List such a storage with
+        ``state: absent`` and ``move_to``.'
+      minor_changes:
+      - The record of a drain or a recovery that has turned off settings of HA has
+        format 9. Older records still open.
+      - cluster_info - the cluster snapshot has schema 8, with the reservations of
+        ZFS volumes, reserved huge pages, and the ISOs that a shared directory lacks
+        on some nodes. Older snapshots still open.
+      - manual - the core guides show each task with its output, and their exceptions
+        are in the reference. The three core roles have examples in ``ansible-doc``.
+      - pve-lab scenario - ``converge.yml`` and the manual show how to test your own
+        play, with the roles ``zfs_storage`` and ``migration_network``.
+      - replication_job, replication_info, failover_info - each copy has ``skipped``,
+        the local disks that its job does not copy, with the cause.
+      - rolling_upgrade - reports name the nodes to which guests have migrated back,
+        and keep each date on one line.
+      - rolling_upgrade and upgrade_plan - if copies take most of a long upgrade,
+        print the ``stay`` that avoids them, with its time and downtime.
+      - rolling_upgrade role - print far fewer tasks with Ansible's default output,
+        and end with the summary.
+      - rolling_upgrade role - set ``rolling_upgrade_result`` for each host.
+      - zfs_storage - name the volumes that stay thick when ``sparse`` is turned on
+        (``volumes-stay-thick``).
+      - zfs_storage and migration_network roles - print their findings as plain lines,
+        not as a JSON list.
+      - zfs_storage_info - return ``required``, the moves that the standard asks for,
+        and ``unlisted``.
+      release_summary: "This release fixes these faults of 1.7.0, which could lose
+        data or stop guests:\n\n- A recovery now turns off failback and HA's balancer
+        while it keeps the data of an HA-managed guest. HA could migrate the\n  guest
+        back and overwrite that data, even after the advised commands.\n- A copy without
+        the boot disk now has the state ``never``, and a new job that would copy only
+        firmware is refused. A UEFI\n  VM with ``replicate=0``, as Packer makes it,
+        was reported as replicated.\n- A thick ZFS replica now counts with its reservation
+        plus its data. A first copy could fill its pool without a warning.\n- A return
+        now checks the migrations that HA starts at the end of maintenance mode. A
+        container could be stopped for a node\n  without its storage, and stay off.\n-
+        A run's first restart migration now goes alone, and no further one starts
+        while a guest is off after a failed one. Several\n  containers that could
+        not start again were shut down together.\n- With ``pinned=auto``, a drain
+        now turns a guest's failback off if HA might choose an unfit target. A VM
+        that can migrate\n  live was shut down.\n- Drains and upgrades now also use
+        a node that a VM's HA rule allows but does not prefer. A VM whose only replica
+        was there\n  was shut down.\n- Two bridges with one subnet on a node now count
+        as one network. The migration was refused with ``bridge-missing``, and\n  ``pinned=auto``
+        shut the VM down.\n- A node on which Ansible is not root is now recognized
+        as a node. Without ``become``, a token in the shell could change\n  another
+        cluster than that of the play.\n\n**The role rolling_upgrade now obeys serial
+        and --limit.** If they leave out nodes of the play, it upgrades only the nodes\nof
+        the batch, and each batch writes its own reports. It rebooted all nodes, before
+        their ``pre_tasks`` had run.\n"
+    fragments:
+    - 0-release.yml
+    - disk-formats.yml
+    - healthy-clusters.yml
+    - hold-ha-still.yml
+    - login-corrections.yml
+    - molecule-own-play.yml
+    - roles-fit-the-play.yml
+    - same-checks.yml
+    - skipped-disks.yml
+    - snapshot-schema.yml
+    - thick-zfs.yml
+    - upgrade-plan-and-report.yml
+    - zfs-unlisted-storages.yml
+    modules:
+    - description: Internal \- print the report of a role
+      name: role_output
+      namespace: ''
+    release_date: '2027-01-02'

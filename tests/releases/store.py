@@ -51,6 +51,8 @@ SCENES = {
     "upgrade-homing": (UPGRADE + " -e homing=end", "2 of 2 nodes done.*/migrate"),
     "recovery-starting": (RECOVER, "/status/start"),
     "recovery-finished": (RECOVER, None),
+    "partners-drain": ("pve.mobility.evacuate_node -e node=pve1 -e pinned=auto", None),
+    "partners-recovery": ("pve.mobility.recover_node -e node=pve1 -e powered_off=pve1", None),
     "remote-detached": (REMOTE + " -e parallel=1", "/cluster/ha/resources/vm:100"),
     "remote-moving": (REMOTE + " -e parallel=1", "/remote_migrate"),
     "remote-finished": (REMOTE, None),
@@ -64,6 +66,7 @@ SCENES = {
 """The arguments of ansible-playbook, and after which writes to the API it is killed (see ``_written``)."""
 CLUSTERS = {
     "frozen": HERE / "preferred.yml",
+    "partners": HERE / "partners.yml",
     "remote": "two-clusters",
     "auto": CHECKOUT / "docs" / "labs" / "installer.yml",
     **dict.fromkeys(("exported", "offsite", "apply"), HERE / "drifted.yml"),
@@ -113,7 +116,7 @@ def store(checkout: Path, scene: str, folder: Path) -> dict[str, str]:
             if scene.startswith(("remote", "offsite")):
                 inventory = [WITH_OTHERS, folder / "hosts", json.dumps(lab.info)]
             subprocess.run([sys.executable, "-c", *inventory], cwd=package.parent, check=True)
-            if scene.startswith("recovery"):
+            if "recovery" in scene:
                 lab.control("POST", "/node", {"node": "pve1", "action": "power-off"})
                 lab.control("POST", "/advance", {"seconds": 300})
             _play(checkout, scene, folder, lab)

@@ -1,13 +1,15 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Recoveries and moves between clusters that a release started are finished from its record in the cluster."""
+"""Work that a release has started is finished from its record in the cluster."""
 
 import pytest
 
+from tests.helpers.by_token import succeeds
+from tests.helpers.ha_rules import places, without_failback
 from tests.helpers.recovery_case import bring_back, recover
 from tests.helpers.recovery_case import running as running_on
 from tests.helpers.two_clusters import TwoClusters, running
-from tests.releases.stored import RECORD_FORMATS, WITH_RECORD, unpack
+from tests.releases.stored import RECORD_FORMATS, WITH_RECORD, releases_with, unpack
 from tests.unit.remote.watching import records, ties
 
 
@@ -36,6 +38,23 @@ def test_a_recovery_is_finished_and_its_guests_return(stored, release, scene):
             # pve3 runs a newer release, from which no guest can return.
             assert node == "pve1" or (node == "pve3" and rows[vmid]["problem"])
     assert not any(job.get("disable") for job in lab.get("/cluster/replication"))
+
+
+@pytest.mark.parametrize("release", releases_with("partners-drain"))
+@pytest.mark.parametrize("work", ["drain", "recovery"])
+def test_borrowed_failback_is_given_back(stored, release, work):
+    lab = stored(f"partners-{work}")
+    lab.first_node = "pve2"
+    lab.advance(60)
+    assert [record.format for record in records(lab)] == [9]
+    assert without_failback(lab) == [100, 101]
+    if work == "drain":
+        succeeds(lab, "drain", node="pve1", state="returned")
+    else:
+        bring_back(lab)
+        recover(lab, state="returned", powered_off=[])
+    lab.advance(300)
+    assert (places(lab), without_failback(lab)) == ({100: "pve1", 101: "pve1"}, [])
 
 
 @pytest.mark.parametrize("scene", ["remote-detached", "remote-moving", "remote-finished"])
