@@ -414,6 +414,10 @@ def test_an_upgrade_of_an_earlier_release_is_finished(release, scene, tmp_path):
 def test_a_record_of_an_earlier_release_is_enough_at_each_stage(release, scene, tmp_path):
     lab = unpack(release, f"upgrade-{scene}", tmp_path)
     lab.advance(60)
+    # Some were killed within a write. Only their own machine knows that, so the operator removes the lock.
+    for pool in records(lab):
+        if pool.startswith("pve-mobility/lock."):
+            lab.delete("/pools", {"poolid": pool})
     boots = {name: node.boot_time for name, node in lab.cluster.nodes.items() if name not in outdated(lab)}
     with scratch(), connected(lab):
         assert Job(lab, take_over=True, homing="end").succeed().report["answer"].startswith("2 of 2 nodes done")
