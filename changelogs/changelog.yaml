@@ -1871,6 +1871,8 @@ releases:
         inventory. Two refusals could name each other's host.
       - login - report why the controller cannot use the API, such as an untrusted
         certificate. A play for nodes reported that they lack proxmoxer.
+      - migrate - wait for a guest that HA is about to start on the target. A repeated
+        task could end seconds before the guest ran again.
       - migrate, drain - advise finishing the drain that keeps a target in maintenance
         mode. The advised ``ha-manager`` command skipped the checks of the return.
       - migrate, drain - treat an ISO as local if its directory is marked as shared,

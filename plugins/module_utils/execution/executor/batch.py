@@ -34,7 +34,7 @@ from ..locate import find_guest, find_node, read_resources
 from ..move import outcome
 from ..move.budgets import require_budgets
 from ..move.in_flight import InFlightReader
-from ..move.in_progress import shows_no_move
+from ..move.in_progress import await_starts_by_ha, shows_no_move
 from ..move.policy import read_proofs, resolve_placement
 from ..move.prepare import MoveContext, MoveDecision, decide_move, snapshot_for_moves
 from ..move.request import MoveRequest
@@ -129,6 +129,8 @@ class _Batch:
     def run(self) -> list[MigrationOutcome]:
         """Move the guests, or only check the moves, and return their outcomes in the order of ``typed``."""
         seen = read_resources(self.session)
+        if self.follows and not self.check:
+            seen = await_starts_by_ha(self.session, seen, self.typed, self.request.targets)
         policy = resolve_placement(self.policy, seen.guests, seen.nodes, lenient=self.lenient)
         self.policy = replace(policy, to=self.request.targets)
         vmids, unknown = {}, {}

@@ -5,7 +5,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from dataclasses import replace
 from itertools import chain
 
@@ -25,11 +25,12 @@ from ...checks.ha import stuck_manager_finding
 from ...checks.locks import lock_remedy, stale_lock_remedy
 from ...checks.tasks import lock_holder
 from ...common.ignoring import ignoring, log_ignored
-from ...model.cluster.resources import Guest
+from ...model.cluster.resources import Guest, Resources
 from ...model.ha.manager import MOVING, RECOVERING, HaStatus
+from ...model.ha.timing import HA_ACTS_S, HA_ROUND_S
 from ...model.moves.move import default_move_mode
 from ...work.engine import wait
-from ..locate import is_node_offline
+from ..locate import is_node_offline, read_resources
 from ..rights import read_rights
 from .handle import MoveHandle
 
@@ -211,6 +212,26 @@ def await_target(session: Session, moving: MoveHandle) -> None:
         2.0,
         f"{moving.label} to shut down for its migration",
     )
+
+
+def await_starts_by_ha(session: Session, seen: Resources, typed: Iterable[str], targets: Collection[str]) -> Resources:
+    """Wait for the guests that HA is about to start on a target, and return the resources as they are then.
+
+    HA ends a restart migration one round before it starts the guest.
+
+    :param typed: the guests as the user typed them: VMIDs or names.
+    """
+    names = set(typed)
+
+    def is_starting(guest: Guest) -> bool:
+        is_meant = guest.node in targets and (str(guest.vmid) in names or guest.name in names)
+        return is_meant and guest.hastate == "started" and guest.status == "stopped"
+
+    until = session.clock.monotonic() + HA_ACTS_S
+    while any(map(is_starting, seen.guests)) and session.clock.monotonic() < until:
+        session.clock.sleep(HA_ROUND_S / 2)
+        seen = read_resources(session)
+    return seen
 
 
 def shows_no_move(guest: Guest) -> bool:
