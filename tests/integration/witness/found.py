@@ -20,7 +20,7 @@ CASES = {
     # status does not name a guest that a drain has shut down.
     "drain-restart/post:pve1.104.shutdown/dies/nobody": "off",
     # Only the controller would start a VM that cannot migrate live.
-    "upgrade-readme/wait:104.off.*/dies/nobody": "off",
+    "upgrade-readme/wait:104.qmshutdown/dies/nobody": "off",
 }
 """What release 1.6.0 does wrong, with the kind of harm."""
 
@@ -54,6 +54,10 @@ FOUND = (
     # The switch of the mode is called done although HA has not migrated the guest.
     "drain-auto/sh:maintenance-on/shutdown/repeat",
     "return-auto/sh:maintenance-off/target-*/repeat",
+    # A repeated migration ends before HA has started the container.
+    "migrate-restart/wait:201.vzshutdown/dies/repeat",
+    # Whether HA gets stuck in a reboot depends on the other guests that the node still has to shut down.
+    "migrate-restart/post:pve1.201.migrate/reboot/nobody",
 )
 
 DRAWN = {

@@ -206,6 +206,10 @@ class Judge:
                 if any(harm.kind == "lost" and harm not in plain for harm in found):
                     other = self.world.without_the_collection(but=deed)
                     plain |= {harm for harm in harm_to_guests(other) if harm.kind == "lost"}
+            # A node with fewer running guests stops its HA service sooner, which then takes no migration any more.
+            if any(harm.kind == "stuck" and harm not in plain for harm in found):
+                other = self.world.without_the_collection(with_shutdowns=True)
+                plain |= {harm for harm in harm_to_guests(other) if harm.kind == "stuck"}
             plain -= {Harm("lost", vmid) for vmid in self.recovered}
             found = [harm for harm in found if harm not in plain]
         return found

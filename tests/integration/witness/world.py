@@ -49,6 +49,8 @@ class World:
         is_failback = method == "PUT" and any(word.endswith("failback") for word in (*params, params.get("delete", "")))
         if _PLAIN_REQUEST.fullmatch(step) or (is_failback and "state" not in params):
             deed = World.ask, (method, path, params)
+        elif path.endswith("/status/shutdown") and not self._is_managed(int(path.split("/")[4])):
+            deed = World.shut_down_for_work, (path, params)
         elif method == "SH" and "node-maintenance" in path:
             deed = World.switch_maintenance, (node, path)
         elif re.search(r"systemctl (--\S+ )*reboot", step) or params.get("command") == "reboot":
@@ -57,16 +59,22 @@ class World:
             return
         self.history.append((self.lab.now, *deed))
 
+    def _is_managed(self, vmid):
+        return any(resource.vmid == vmid for resource in self.cluster.ha.resources().values())
+
     def note_last_step(self):
         """From the fault on, the other world has nothing of ours, not even a failback that is off."""
         self.history.append((self.lab.now, World.restore_failback, ()))
 
-    def without_the_collection(self, but=None):
-        """Return a new world in which the same has happened until now. :param but: a deed to leave out."""
+    def without_the_collection(self, but=None, with_shutdowns=False):
+        """Return a new world in which the same has happened until now.
+
+        :param but: a deed to leave out. :param with_shutdowns: whether guests without HA are shut down there too.
+        """
         other = World(self.layout)
         for time, deed, arguments in self.history:
             other.lab.advance(max(0.0, time - other.lab.now))
-            if deed is not but:
+            if deed is not but and (with_shutdowns or deed is not World.shut_down_for_work):
                 deed(other, *arguments)
         other.lab.advance(max(0.0, self.lab.now - other.lab.now))
         return other
@@ -92,6 +100,9 @@ class World:
     def ask(self, method, path, params=None):
         with suppress(Cut):
             self.lab.request(method, path, params, auth=PERSON, node=self.healthy_node())
+
+    def shut_down_for_work(self, path, params):
+        self.ask("POST", path, params)
 
     def type(self, node, line):
         execute(self.cluster, self.cluster.nodes[node], ["sh", "-c", line])
