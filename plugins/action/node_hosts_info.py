@@ -51,7 +51,9 @@ class ActionModule(InventoryAction):
 
     def _limit(self, session: Session, nodes: list[str]) -> dict[str, Any]:
         """Return the part of the result that says what ``--limit`` means for the nodes."""
-        hosts = {node: self._shell.name(session, node) for node in nodes} if context.CLIARGS.get("subset") else {}
+        hosts = {}
+        if context.CLIARGS.get("subset"):
+            hosts = {node: self._shell.name(session, node) for node in nodes}
         play = read_play_nodes(self, session, hosts)
         return {"outside_limit": dict(play.outside_limit), "batch": list(play.of_batch.values())}
 

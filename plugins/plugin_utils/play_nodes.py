@@ -70,7 +70,9 @@ def read_play_nodes(action: InventoryAction, session: Session, main_hosts: Mappi
     if not nodes:
         return PlayNodes()
     of_batch = {host: nodes[host] for host in batch if host in nodes}
-    others = [host for host in running if host in nodes and host not in batch] if play.serial else []
+    others = []
+    if play.serial:
+        others = [host for host in running if host in nodes and host not in batch]
     before_batch = takewhile(lambda host: host not in batch, running)
     return PlayNodes(
         of_batch=of_batch,

@@ -16,9 +16,11 @@ def parts_of_round(listed: Iterable[Row], nodes: Sequence[Row], hooks: Collectio
     :param listed: ``rolling_upgrade_round_steps``.
     :param nodes: ``rolling_upgrade_step`` of each node of the round.
     """
+    if not nodes:
+        return []
     parts: list[dict[str, Any]] = []
     calls: list[dict[str, str]] = []
-    for row in listed if nodes else ():
+    for row in listed:
         if "hook" in row and row["hook"] not in hooks:
             continue
         if "step" in row:

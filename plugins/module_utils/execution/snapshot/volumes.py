@@ -100,7 +100,8 @@ class VolumeReading:
             is_listed = disk.volid.startswith(f"{disk.storage}:iso/") and disk.volid.count("/") == 1
             if is_listed and disk.storage in self._defined and disk.format in ("iso", "img"):
                 storage = self._defined[disk.storage]
-                for node in nodes if storage.shared_by_mark else [config.node]:
+                asked = nodes if storage.shared_by_mark else [config.node]
+                for node in asked:
                     self._idle.setdefault(node, {}).setdefault((storage.id, "iso"), set()).add(disk.volid)
 
     def verified(self, config: GuestConfig) -> GuestConfig:

@@ -119,7 +119,9 @@ def gather_role_facts(task: UpgradeTask) -> dict[str, Any]:
 def _joining_nodes(task: UpgradeTask, earlier: UpgradeProgress) -> list[str]:
     """Return the nodes of the play's batch that the upgrade which it resumes does not have."""
     batch = task.request.batch
-    return [name for name in batch.nodes if name not in earlier.nodes] if batch else []
+    if not batch:
+        return []
+    return [name for name in batch.nodes if name not in earlier.nodes]
 
 
 def resume(task: UpgradeTask, operator: Operator) -> dict[str, Any]:
