@@ -117,8 +117,14 @@ class User:
         :param variables: without the name of the role. None removes one of the example.
         """
         plays = role_example(name)
-        entry = plays[0]["roles"][0] | {f"{name}_{key}": value for key, value in variables.items()}
-        plays[0]["roles"] = [{key: value for key, value in entry.items() if value is not None}]
+        play = plays[0]
+        # The test names its nodes, and each batch would work on them again.
+        play.pop("serial", None)
+        given = play["roles"][0] if "roles" in play else play["tasks"][0]["vars"]
+        for key, value in variables.items():
+            given[f"{name}_{key}"] = value
+            if value is None:
+                del given[f"{name}_{key}"]
         return self.write(f"{name}.yml", plays)
 
     def write(self, name: str, content: Any) -> str:
