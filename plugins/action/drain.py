@@ -19,6 +19,7 @@ from ..module_utils.execution.node.host import Host
 from ..module_utils.surface import Work
 from ..plugin_utils.action import MODULES
 from ..plugin_utils.actions import ApiAction
+from ..plugin_utils.door.choice import is_same_from_controller
 
 _ROLE_VARIABLE = "drain_node_switch"
 """Only the role's own tasks have this variable. With it, the module also switches HA maintenance mode."""
@@ -56,8 +57,10 @@ class ActionModule(ApiAction):
         # Ansible adds its own arguments to the ones that it gets.
         result = super().ordinary(name, dict(arguments))
         needs_shell = (result.get("failure") or {}).get("needs_shell")
-        reaches_api = self._connection_options.get("api_host") and not self._access.api_error
-        if not needs_shell or not reaches_api or result.get("changed"):
+        if not needs_shell or result.get("changed") or self._access.api_error:
+            return result
+        is_local = self._connection.transport == "local"
+        if not is_same_from_controller(arguments, self._connection_options, is_local=is_local):
             return result
         self.warn("The controller does this work and keeps its files: the task's host cannot switch maintenance mode.")
         return self._inside(self.name, arguments)
