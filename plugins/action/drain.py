@@ -12,14 +12,17 @@ from typing import Any
 
 from ansible.module_utils.parsing.convert_bool import boolean
 
+from ..module_utils.api.errors import MobilityError
 from ..module_utils.api.session import Session
+from ..module_utils.api.transport import HAS_PROXMOXER
 from ..module_utils.argument_spec import normalize_options
+from ..module_utils.common.ignoring import ignoring
 from ..module_utils.execution.drain.request import ModeOptions
 from ..module_utils.execution.node.host import Host
+from ..module_utils.execution.node.identity import cluster_and_account
 from ..module_utils.surface import Work
 from ..plugin_utils.action import MODULES
 from ..plugin_utils.actions import ApiAction
-from ..plugin_utils.door.choice import is_same_from_controller
 
 _ROLE_VARIABLE = "drain_node_switch"
 """Only the role's own tasks have this variable. With it, the module also switches HA maintenance mode."""
@@ -56,11 +59,21 @@ class ActionModule(ApiAction):
         self._task.environment = [*(self._task.environment or ()), self._mode.as_environment()]
         # Ansible adds its own arguments to the ones that it gets.
         result = super().ordinary(name, dict(arguments))
-        needs_shell = (result.get("failure") or {}).get("needs_shell")
-        if not needs_shell or result.get("changed") or self._access.api_error:
-            return result
-        is_local = self._connection.transport == "local"
-        if not is_same_from_controller(arguments, self._connection_options, is_local=is_local):
+        of_host = (result.get("failure") or {}).get("needs_shell_for")
+        if not of_host or result.get("changed") or of_host != self._own_cluster_and_account():
             return result
         self.warn("The controller does this work and keeps its files: the task's host cannot switch maintenance mode.")
         return self._inside(self.name, arguments)
+
+    def _own_cluster_and_account(self) -> str | None:
+        """Return what the controller reaches. The same names and variables may mean something else on the host."""
+        options = self._connection_options
+        if not HAS_PROXMOXER or not options.get("api_host") or self._access.api_error:
+            return None
+        is_meant_for_host = self._access.stays_on_host and self._connection.transport != "local"
+        if is_meant_for_host and not options["validate_certs"]:
+            # The credential could reach a stranger with the same name.
+            return None
+        with self._environment(), ignoring(MobilityError):
+            return cluster_and_account(Session(self.api_connection(options)))
+        return None

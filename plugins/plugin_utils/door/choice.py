@@ -8,10 +8,10 @@ Nothing here contacts a host, and nothing behind it falls back to another cluste
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import Enum, auto
-from typing import Any, Protocol
+from typing import Protocol
 
 from ...module_utils.api.connection import URL_VARIABLE
 from ...module_utils.api.errors import Conflict, Invalid
@@ -157,21 +157,6 @@ def choose(said: Said, seen: Seen) -> Way:
     if said.is_trial:
         return Way(reason_to_use_host=None if said.api_hosts else _NO_API_HOST)
     return _as_root(said, seen)
-
-
-def is_same_from_controller(arguments: Mapping[str, Any], options: Mapping[str, Any], *, is_local: bool) -> bool:
-    """Return whether the controller would reach the same cluster as the task's host, and as the same user.
-
-    :param arguments: what the play and the inventory set.
-    :param options: the same, completed from the controller's environment.
-    """
-    if not options.get("api_host"):
-        return False
-    if is_local:
-        return True
-    is_named = bool(arguments.get("api_host") and arguments.get("api_user"))
-    is_loopback = re.search(r"localhost|(?<![\d.])127\.|\[::1\]", str(options["api_host"]))
-    return is_named and not is_loopback and bool(options["validate_certs"])
 
 
 # ------------------------------------------------ without a credential

@@ -4,7 +4,9 @@
 
 from __future__ import annotations
 
+import json
 import os
+import shlex
 import sys
 from pathlib import Path
 from typing import Any
@@ -103,3 +105,39 @@ def test_the_controller_steps_in_for_a_host_without_shells(tmp_path: Path) -> No
         back = evacuate(lab, tmp_path, {}, nodes, pve_run_on_host=True, state="returned")
         assert back.code == 0, back.text
         assert {row["node"] for row in lab.api("/cluster/resources?type=vm")} == {"pve1"}
+
+
+def drain_on_other_host(folder, *, of_host, of_controller, environment=None):
+    """Run the role on a host that is not a node, and whose Python has its own connection in the environment."""
+    assignments = shlex.join(f"{name}={value}" for name, value in of_host.environment.items())
+    scripts = {"python": f'exec env {assignments} {sys.executable} "$@"', "ssh": 'for last; do :; done; sh -c "$last"'}
+    for name, line in scripts.items():
+        (folder / name).write_text(f"#!/bin/sh\n{line}\n")
+        (folder / name).chmod(0o755)
+    host = {
+        "ansible_connection": "ssh",
+        "ansible_host": "127.0.0.1",
+        "ansible_ssh_executable": str(folder / "ssh"),
+        "ansible_pipelining": True,
+        "ansible_python_interpreter": str(folder / "python"),
+    }
+    inventory = write(folder / "nodes", of_controller.info["control"], of_controller.info["nodes"])
+    inventory.write_text(json.dumps(json.loads(inventory.read_text()) | {"others": {"hosts": {"jump": host}}}))
+    variables = {"drain_node_name": "pve1", "drain_node_maintenance": True, "pve_run_on_host": True}
+    plays = [{"hosts": "jump", "gather_facts": False, "vars": variables, "roles": ["pve.mobility.drain_node"]}]
+    (folder / "play.yml").write_text(json.dumps(plays))
+    return play(folder / "play.yml", of_controller, inventory=inventory, environment=environment or {}, folder=folder)
+
+
+def test_the_controller_only_steps_in_for_the_same_cluster(tmp_path):
+    old = cluster("9.2.11", "9.2.11", "9.2.11")
+    with running_lab(old, speed=60.0) as lab, running_lab(old, speed=60.0) as twin:
+        elsewhere = drain_on_other_host(tmp_path, of_host=lab, of_controller=twin)
+        no_token = {"PROXMOX_TOKEN_ID": "", "PROXMOX_TOKEN_SECRET": ""}
+        no_login = drain_on_other_host(tmp_path, of_host=lab, of_controller=lab, environment=no_token)
+        for refused in (elsewhere, no_login):
+            assert refused.code != 0 and "No API host runs pve-manager 9.2.33" in refused, refused.text
+        assert lab.writes() == twin.writes() == []
+        done = drain_on_other_host(tmp_path, of_host=lab, of_controller=lab)
+        assert done.code == 0 and "The controller does this work" in done, done.text
+        assert state(lab, "pve1") == "maintenance"

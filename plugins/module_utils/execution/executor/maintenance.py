@@ -35,6 +35,7 @@ from ...work.engine import wait
 from ...work.report import SILENT, Report
 from ..guest.closing import close_run
 from ..node.host import Host, fall_back_to_shell
+from ..node.identity import cluster_and_account
 from ..rights import read_rights, require_privileges
 from .ha_moves import HaMoves
 
@@ -256,7 +257,8 @@ def _switch(session: Session, request: MaintenanceRequest, host: Host | None, ch
             session.put(f"/nodes/{request.node}/maintenance", {"maintenance-mode": mode})
     except NotImplementedByRelease as refusal:
         command = f"ha-manager crm-command node-maintenance {mode} {request.node}"
-        refusal.details["needs_shell"] = host is None
+        if host is None:
+            refusal.details["needs_shell_for"] = cluster_and_account(session)
         fall_back_to_shell(refusal, session, host, "" if check else command)
     except MaybeSent:
         # The status of the HA manager shows whether the request has arrived.

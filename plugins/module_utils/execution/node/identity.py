@@ -8,8 +8,9 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ...api.errors import Conflict, Invalid
+from ...api.errors import ApiError, Conflict, Invalid
 from ...api.session import Session
+from ...common.ignoring import ignoring
 
 CERTIFICATES = "/nodes/localhost/certificates/info"
 _OPENSSL = "openssl x509 -noout -fingerprint -sha256 -in /etc/pve"
@@ -27,6 +28,14 @@ class NotRoot(Invalid):
 def ca_fingerprint(certificates: Iterable[Mapping[str, Any]] | None) -> str | None:
     """Return the fingerprint of the cluster's CA from the answer to :data:`CERTIFICATES`."""
     return next((str(row["fingerprint"]) for row in certificates or () if row["filename"] == "pve-root-ca.pem"), None)
+
+
+def cluster_and_account(session: Session) -> str | None:
+    """Return text that is the same for two sessions of one account in one cluster; None if that is unknown."""
+    with ignoring(ApiError):
+        if fingerprint := ca_fingerprint(session.get(CERTIFICATES)):
+            return f"{fingerprint} {session.connection.user}!{session.connection.token_name or ''}"
+    return None
 
 
 def identify_node(session: Session, host: str, said: str, wanted: str | None) -> str:
