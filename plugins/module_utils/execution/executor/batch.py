@@ -130,7 +130,7 @@ class _Batch:
         """Move the guests, or only check the moves, and return their outcomes in the order of ``typed``."""
         seen = read_resources(self.session)
         if self.follows and not self.check:
-            seen = await_starts_by_ha(self.session, seen, self.typed, self.request.targets)
+            seen, self.warnings = await_starts_by_ha(self.session, seen, self.typed, self.request)
         policy = resolve_placement(self.policy, seen.guests, seen.nodes, lenient=self.lenient)
         self.policy = replace(policy, to=self.request.targets)
         vmids, unknown = {}, {}
@@ -168,9 +168,10 @@ class _Batch:
 
     def _move_pending(self, seen: Resources) -> None:
         began = self.session.clock.monotonic()
-        self.request, self.policy, self.warnings = read_proofs(
+        self.request, self.policy, warnings = read_proofs(
             self.session, self.request, self.policy, guests=seen.guests, moving=self.pending, check=self.check
         )
+        self.warnings += warnings
         if self.policy.max_down:
             # A container that is off for its move is waited for, unlike one that is down.
             seen = InFlightReader(self.session).read(seen, (), own=self.pending).corrected(seen)

@@ -5,7 +5,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from itertools import chain
 
@@ -30,9 +30,10 @@ from ...model.ha.manager import MOVING, RECOVERING, HaStatus
 from ...model.ha.timing import HA_ACTS_S, HA_ROUND_S
 from ...model.moves.move import default_move_mode
 from ...work.engine import wait
-from ..locate import is_node_offline, read_resources
+from ..locate import find_guest, is_node_offline, read_resources
 from ..rights import read_rights
 from .handle import MoveHandle
+from .request import MoveRequest
 
 _COPYING = re.compile(r"^copying volume '([^']+)' from current storage '[^']+' to target storage '([^']+)'")
 SHUTDOWN = 200.0
@@ -214,24 +215,37 @@ def await_target(session: Session, moving: MoveHandle) -> None:
     )
 
 
-def await_starts_by_ha(session: Session, seen: Resources, typed: Iterable[str], targets: Collection[str]) -> Resources:
-    """Wait for the guests that HA is about to start on a target, and return the resources as they are then.
+def await_starts_by_ha(
+    session: Session, seen: Resources, typed: Iterable[str], request: MoveRequest
+) -> tuple[Resources, list[str]]:
+    """Wait for the guests that HA is about to start on a target. Return the resources as they are then, and warnings.
 
     HA ends a restart migration one round before it starts the guest.
 
     :param typed: the guests as the user typed them: VMIDs or names.
     """
-    names = set(typed)
 
     def is_starting(guest: Guest) -> bool:
-        is_meant = guest.node in targets and (str(guest.vmid) in names or guest.name in names)
-        return is_meant and guest.hastate == "started" and guest.status == "stopped"
+        return guest.node in request.targets and guest.hastate == "started" and guest.status == "stopped"
 
-    until = session.clock.monotonic() + HA_ACTS_S
-    while any(map(is_starting, seen.guests)) and session.clock.monotonic() < until:
+    if not any(map(is_starting, seen.guests)):
+        return seen, []
+    awaited = []
+    for name in typed:
+        with ignoring(MobilityError):
+            if is_starting(guest := find_guest(seen, name)):
+                awaited.append(guest)
+    until = session.clock.monotonic() + min(HA_ACTS_S, request.timeout or HA_ACTS_S)
+    while any(map(is_starting, awaited)) and session.clock.monotonic() < until:
         session.clock.sleep(HA_ROUND_S / 2)
         seen = read_resources(session)
-    return seen
+        awaited = [now for guest in awaited if (now := seen.guest(guest.vmid))]
+    warnings = [
+        f"HA was to start {guest.label}, but its status on {guest.node} is {guest.status}. See ha-manager status."
+        for guest in awaited
+        if guest.status != "running"
+    ]
+    return seen, warnings
 
 
 def shows_no_move(guest: Guest) -> bool:
