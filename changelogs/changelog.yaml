@@ -1856,6 +1856,8 @@ releases:
         the target.
       - drain, rolling_upgrade - only record a node as a guest's home if the guest
         is there. An outdated plan could give it another home.
+      - drain, rolling_upgrade - plan no migration by maintenance mode for a stopped
+        guest. HA left it on its node, but it was counted as migrated.
       - drain_storage, migration_network and zfs_storage roles - obey ``--limit``
         in a play for nodes. They moved disks, measured and created datasets on the
         other nodes too. ``zfs_storage_move_disks`` refuses such a limit.
@@ -1871,8 +1873,8 @@ releases:
         inventory. Two refusals could name each other's host.
       - login - report why the controller cannot use the API, such as an untrusted
         certificate. A play for nodes reported that they lack proxmoxer.
-      - migrate - wait for a guest that HA is about to start on the target. A repeated
-        task could end seconds before the guest ran again.
+      - migrate - wait for a guest that HA is about to start on the target, and warn
+        if it stays off. A repeated task could end seconds before the guest ran again.
       - migrate, drain - advise finishing the drain that keeps a target in maintenance
         mode. The advised ``ha-manager`` command skipped the checks of the return.
       - migrate, drain - treat an ISO as local if its directory is marked as shared,

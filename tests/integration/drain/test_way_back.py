@@ -247,3 +247,26 @@ def test_a_guest_that_two_drains_have_migrated_gets_its_failback_at_home():
     role(lab, "returned")
     succeeds(lab, "drain", node=second, state="returned")
     assert_as_before(lab)
+
+
+@pytest.mark.parametrize("rules", [None, PARTNERS], ids=["alone", "partner"])
+@pytest.mark.parametrize(("running", "stopped", "state"), [(100, 101, "stopped"), (101, 100, "disabled")])
+def test_maintenance_mode_is_not_said_to_migrate_a_stopped_guest(running, stopped, state, rules):
+    lab = start({running: {}, stopped: {"ha": {"state": state}, "running": False}}, rules)
+    result = role(lab, "drained", pinned="auto", require_empty=True)
+    assert lab.cluster.guest(stopped).node == "pve1" != lab.cluster.guest(running).node
+    assert [move["vmid"] for move in result["moves"]] == [running]
+    assert result["empty"] and result["switch"]["migrated"] == 1
+    assert [(row["vmid"], row["fate"]) for row in result["left"]] == [(stopped, "stays")]
+    assert "maintenance mode only migrates running guests" in result["left"][0]["why"]
+    assert not role(lab, "returned").get("failed")
+    assert places(lab) == {running: "pve1"} and not is_in_maintenance(lab)
+
+
+@pytest.mark.parametrize("options", [{}, {"max_pause": "1s"}], ids=["by HA", "on request"])
+@pytest.mark.parametrize(("running", "stopped"), [(100, 101), (101, 100)])
+def test_a_guest_returns_to_its_stopped_partner(running, stopped, options):
+    lab = drained({running: {}, stopped: {"ha": {"state": "stopped"}, "running": False}}, PARTNERS)
+    assert role(lab, "returned", **options)["left"] == []
+    assert places(lab) == {running: "pve1"} and without_failback(lab) == []
+    assert succeeds(lab, "status_info")["work"] == []

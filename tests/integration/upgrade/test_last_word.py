@@ -43,6 +43,16 @@ def test_a_partner_that_inherits_the_preference_is_held_too():
     assert len(tasks(lab, "qmigrate")) == 4
 
 
+@pytest.mark.parametrize(("running", "stopped"), [(100, 101), (101, 100)])
+def test_no_migration_is_planned_for_a_stopped_partner_that_ha_leaves(running, stopped):
+    guests = {running: {}, stopped: {"ha": {"state": "stopped"}, "running": False}}
+    lab = start(guests, {"rules": PARTNERS})
+    job = upgrade(lab, nodes=[])
+    assert job.error == "" and places(lab) == {running: "pve1"}
+    assert [move.guest for move in job.planned.moves] == [running, running]
+    assert len(tasks(lab, "qmigrate")) == 2
+
+
 def test_a_return_against_the_priorities_of_a_group_waits_for_the_last_node():
     groups = {"home": {"nodes": "pve1:2,pve2:1,pve3:1", "nofailback": True}}
     lab = start({100: {"node": "pve2", "ha": {"group": "home"}}}, {"groups": groups}, node_defaults={"release": 8.4})

@@ -5,8 +5,10 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 from ...model.cluster.resources import Guest
+from ...model.ha.manager import MAY_START
 from ...model.moves.move import Mode, MoveFacts
 from ...model.verdicts.lifelines import is_lifeline
 from .affinity import is_running
@@ -14,6 +16,7 @@ from .budgets import DisruptionBudget, budgets_of
 from .downtime import power_times
 from .estimate import Rates
 from .placed import PlacedGuest
+from .plan import How
 from .policy import Pinned
 from .shortage import ChoiceCost, RoomClaim, Shares, cost_of, share_memory
 from .targets import TargetSearch
@@ -30,7 +33,21 @@ def choose_stayers(search: TargetSearch) -> None:
     if search.policy.pinned.shuts_down:
         _choose_by_cost(search)
     search.steer()
+    _keep_those_that_ha_leaves(search)
     search.held = dict(sorted(search.held.items()))
+
+
+def _keep_those_that_ha_leaves(search: TargetSearch) -> None:
+    """Take back the moves of stopped guests by maintenance mode. It leaves them, even if a partner migrates."""
+    for vmid, item in list(search.placed.items()):
+        if item.how is How.MAINTENANCE and not item.guest.running and item.guest.hastate not in MAY_START:
+            search.undo_placement(vmid)
+            search.left_by_ha.add(vmid)
+    new_leaders: dict[int, int] = {}
+    for vmid, item in search.placed.items():
+        if item.along is not None and item.along in search.left_by_ha:
+            leader = new_leaders.setdefault(item.along, vmid)
+            search.placed[vmid] = replace(item, along=None if leader == vmid else leader)
 
 
 def _choose_by_cost(search: TargetSearch) -> None:

@@ -86,9 +86,11 @@ class TargetSearch:
     freed: dict[str, tuple[int, ...]] = field(default_factory=dict)
     """The guests that leave each node to make room. Guests that are placed there afterwards wait for them."""
     means: dict[int, Means] = field(default_factory=dict)
+    """What may be done to each guest that cannot leave as it is."""
     off_preference: frozenset[int] = frozenset()
     """The guests that only find a target among the nodes that their HA rule does not prefer."""
-    """What may be done to each guest that cannot leave as it is."""
+    left_by_ha: set[int] = field(default_factory=set)
+    """The stopped guests that maintenance mode would have to migrate, and does not."""
     lacks_room: bool = False
     """Whether a guest has had to do without a way because its targets were full."""
     networks: LocalNetworks = field(init=False)
@@ -129,7 +131,7 @@ class TargetSearch:
 
     def has_to_leave(self, guest: Guest) -> bool:
         """Return whether a guest must move: it runs, or stopped guests move too, and nothing exempts it."""
-        if guest.vmid in self.policy.exclude or self._is_moved_away(guest):
+        if guest.vmid in self.policy.exclude or guest.vmid in self.left_by_ha or self._is_moved_away(guest):
             return False
         may_rest = guest.vmid in self.policy.off or guest.vmid in self.policy.staying
         return is_running(guest) or (self.policy.stopped and not may_rest)
@@ -144,6 +146,8 @@ class TargetSearch:
             return EXCLUDED
         if self._is_moved_away(guest):
             return "it is stopped and locked (migrate), like the kept source of a migration to another cluster"
+        if guest.vmid in self.left_by_ha:
+            return "an HA rule prefers this node, and maintenance mode only migrates running guests"
         condition = "a template" if guest.template else guest.condition.value
         return f"it is {condition}, so it does not have to migrate"
 

@@ -161,10 +161,19 @@ class ReturnOrder:
         bound_elsewhere = {vmid for rule in rules for vmid in rule.guests if wanted.get(vmid, target) != target}
         return any(other.node == target for other in filter(None, map(self.state.guest, bound_elsewhere)))
 
+    def _moved_with(self, guest: Guest, group: Group, target: str) -> tuple[int, ...]:
+        """Return the guest and the partners that HA takes along. Running guests can rejoin a stopped partner."""
+        unit = self.affinity.unit(guest.vmid)
+        if len(unit) == 1 or not any(other.running for other in group):
+            return unit
+        partners = filter(None, map(self.state.guest, unit))
+        return tuple(other.vmid for other in partners if other.running or other.node != target)
+
     def _objection(self, guest: Guest, group: Group, target: str) -> str:
         """Return why the guest cannot go to the node, whoever leaves it; empty if it may."""
-        if not {other.vmid for other in group}.issuperset(self.affinity.unit(guest.vmid)):
-            if excluded := self.policy.exclude.intersection(self.affinity.unit(guest.vmid)):
+        moved = self._moved_with(guest, group, target)
+        if not {other.vmid for other in group}.issuperset(moved):
+            if excluded := self.policy.exclude.intersection(moved):
                 return f"HA would take {min(excluded)} along, which is excluded"
             return "guests that belong together were on different nodes before"
         if not (node := find_node(self.state, target)).online:
@@ -188,7 +197,7 @@ class ReturnOrder:
             # A VM comes home in the way in which it has left.
             not_live = judged.blocking
             judged = movers.judge(replace(judged.facts, mode=Mode.RESTART))
-        leader = self.affinity.unit(guest.vmid)[0]
+        leader = self._moved_with(guest, group, target)[0]
         along = leader if leader != guest.vmid else None
         return PlacedGuest(
             judged,
