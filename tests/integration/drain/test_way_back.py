@@ -270,3 +270,12 @@ def test_a_guest_returns_to_its_stopped_partner(running, stopped, options):
     assert role(lab, "returned", **options)["left"] == []
     assert places(lab) == {running: "pve1"} and without_failback(lab) == []
     assert succeeds(lab, "status_info")["work"] == []
+
+
+def test_a_return_on_request_takes_a_partner_along_that_was_stopped_meanwhile():
+    lab = drained({100: {}, 101: {}}, PARTNERS)
+    sh(lab, "pve3", "ha-manager set vm:101 --state stopped")
+    lab.advance(120)
+    assert role(lab, "returned", max_pause="1s")["left"] == []
+    assert places(lab) == {100: "pve1"} and lab.cluster.guest(101).node == "pve1"
+    assert without_failback(lab) == [] and succeeds(lab, "status_info")["work"] == []

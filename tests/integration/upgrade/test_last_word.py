@@ -53,6 +53,15 @@ def test_no_migration_is_planned_for_a_stopped_partner_that_ha_leaves(running, s
     assert len(tasks(lab, "qmigrate")) == 2
 
 
+@pytest.mark.parametrize("running", [True, False])
+def test_a_partner_without_failback_comes_along_to_the_preferred_node(running):
+    partner = {"ha": {"state": "started" if running else "stopped", "failback": False}, "running": running}
+    lab = start({100: partner, 101: {}}, {"rules": PARTNERS})
+    assert upgrade(lab, nodes=[], homing="never").error == ""
+    assert lab.cluster.guest(100).node == places(lab)[101] == "pve1"
+    assert without_failback(lab) == [100]
+
+
 def test_a_return_against_the_priorities_of_a_group_waits_for_the_last_node():
     groups = {"home": {"nodes": "pve1:2,pve2:1,pve3:1", "nofailback": True}}
     lab = start({100: {"node": "pve2", "ha": {"group": "home"}}}, {"groups": groups}, node_defaults={"release": 8.4})

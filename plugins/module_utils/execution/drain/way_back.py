@@ -24,6 +24,7 @@ from ...planning.guest_actions import guest_rows
 from ...planning.ha_returns import objection_to_balancing, objections_to_returns
 from ...planning.loans.kinds import KINDS
 from ...planning.loans.loan import Loan, loans_of_kind
+from ...planning.placement.affinity import Affinity
 from ...work.engine import wait
 from ...work.report import Report
 from ..executor import maintenance
@@ -192,7 +193,10 @@ class WayBack:
                 )
             self.report.say(f"  {guest.label}  is not left to HA: its failback is off until it has returned")
         if not self.check:
-            homes = {guest.vmid: node for guest in self.returning if guest.sid in held}
+            # A request takes stopped partners along too.
+            affinity = Affinity.of(state)
+            vmids = {vmid for guest in self.returning if guest.sid in held for vmid in affinity.unit(guest.vmid)}
+            homes = {guest.vmid: node for guest in state.guests if guest.vmid in vmids and guest.node != node}
             lease = work.require_lease()
             debts = debts_for_departures(work.records, lease.record, homes, state.config)
             lease.save(away=merge_recorded_guests(lease.record.away, debts))
