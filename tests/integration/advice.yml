@@ -107,6 +107,8 @@ execution/guest/boot.py:
   systemctl is-system-running: sent
 execution/imports/importing.py:
   qm unlock: imports/test_import_vm::test_a_failed_live_import_is_unlocked_by_hand_and_then_starts_again
+execution/move/in_progress.py:
+  ha-manager status: looks
 execution/move/observe.py:
   qm resume: reports/test_advice_guests::test_a_vm_that_stayed_paused
 execution/move/verdict.py:
