@@ -40,7 +40,7 @@ def logins_of(action: Action, host: str) -> list[Login]:
 
     The variables of a play may be meant for its own hosts, such as guests or the controller.
     """
-    known = action._vars["hostvars"].raw_get(host)
+    known = _inventory_variables(action, host)
     templar = action._templar.copy_with_new_env(available_variables=known)
     of_inventory, failures = _resolved(known, lambda name: name.startswith("ansible_"), templar)
     of_play = {name: value for name, value in _of_delegated_task(action, host).items() if not _is_local(name, value)}
@@ -53,13 +53,19 @@ def logins_of(action: Action, host: str) -> list[Login]:
 
 def address_of(action: Action, host: str) -> str:
     """Return the name or address to which Ansible connects for a host of the inventory."""
-    known = action._vars["hostvars"].raw_get(host)
+    known = _inventory_variables(action, host)
     templar = action._templar.copy_with_new_env(available_variables=known)
     found, failures = _resolved(known, _ADDRESSES.__contains__, templar)
     if failures:
         with ignoring(AnsibleError):
             found = _of_delegated_task(action, host)
     return str(next((found[name] for name in _ADDRESSES if name in found), host))
+
+
+def _inventory_variables(action: Action, host: str) -> Mapping[str, Any]:
+    """Return the variables of a host. Ansible also delegates to a name that the inventory lacks."""
+    hosts = action._vars["hostvars"]
+    return hosts.raw_get(host) if host in hosts else {}
 
 
 def _resolved(
