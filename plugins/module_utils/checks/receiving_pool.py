@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from ..common.quantity import format_size
 from ..model.cluster.thresholds import Thresholds
 from ..model.storage.storages import Storage, StorageStatus
-from ..model.zfs.zfs_space import RESERVED, SpaceNeed
+from ..model.zfs.zfs_space import ASSUMED, RESERVED, SpaceNeed
 from .finding import Finding, Kind, Severity
 from .thin_pools import judge_metadata
 
@@ -82,7 +82,10 @@ def judge_pool(
         yield from judge_metadata(pool.storage, pool.node, thin_pool, pool.metadata, growth)
     if is_thin and _is_filled(pool, need):
         left = format_size(max(0, pool.avail - need.least_lasting))
-        why = f" ({RESERVED})" if need.beyond_full else ""
+        reasons = [RESERVED] if need.beyond_full else []
+        if ASSUMED in need.reasons:
+            reasons.append(ASSUMED)
+        why = f" ({'; '.join(reasons)})" if reasons else ""
         yield HEADROOM.found(
             f"{where} would be full after {what}, with {left} of {format_size(pool.total)} free{why}, and that"
             " stops the guests and replicas there",

@@ -43,6 +43,7 @@ def test_a_thick_replica_that_fills_its_pool_needs_a_consent(sparse_now, access)
     lab = start(346)
     lab.put("/storage/tank", {"sparse": int(sparse_now)})
     found = refusal(task(lab, "replication_job", **TO_PVE2, **access))
+    assert ("a reservation is assumed" in found["message"]) is ("shells" in access)
     succeeds(lab, "replication_job", accept=["space-headroom"], wait_for_sync=True, **TO_PVE2)
     taken = 346 * GIB - lab.get("/nodes/pve2/storage/tank/status")["avail"]
     assert found["evidence"]["needed"] == pytest.approx(taken, rel=0.01)
@@ -56,10 +57,11 @@ def test_both_pools_keep_their_headroom_or_are_warned_of(free, source, warnings)
     assert re.findall(r"\(([\w-]+)\);", " ".join(result["warnings"])) == warnings
 
 
-def test_a_thin_volume_on_a_thick_storage_only_needs_its_data():
+@pytest.mark.parametrize("shells", [False, True])
+def test_a_thin_volume_on_a_thick_storage_only_needs_its_data(shells):
     lab = start(346)
     sh(lab, "pve1", "zfs set refreservation=none tank/vm-100-disk-0")
-    assert not succeeds(lab, "replication_job", **TO_PVE2)["warnings"]
+    assert not succeeds(lab, "replication_job", shells=shells, **TO_PVE2)["warnings"]
 
 
 @pytest.mark.parametrize(("free", "data", "fills"), [(346, "140G", False), (204, "140G", False), (205, "1G", True)])

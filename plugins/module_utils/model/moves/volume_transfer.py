@@ -11,7 +11,7 @@ from ..guests.guest_config import GuestConfig
 from ..state import ClusterState
 from ..storage.disk import Disk, DiskKind
 from ..storage.storage_types import ZFS
-from ..storage.storages import Storage
+from ..storage.storages import Storage, StorageStatus
 from ..verdicts.replica import judge_replica
 from ..zfs.zfs_space import SpaceNeed, VolumeCopy, zfs_space
 
@@ -56,6 +56,14 @@ class VolumeTransfer:
         return (self.disk.size or 0) if self.copied and not self.replica else 0
 
 
+def _is_known_thin(disk: Disk, status: StorageStatus | None) -> bool:
+    """Return whether the API shows that a ZFS volume has no reservation, even if its storage is not ``sparse``."""
+    if disk.base is not None:
+        return True
+    # The used space of a storage includes all reservations.
+    return status is not None and status.active and 0 < status.used < (disk.size or 0)
+
+
 @dataclass(frozen=True, slots=True)
 class Route:
     """The source and the target of a move, for estimating the space that its volumes need.
@@ -75,9 +83,9 @@ class Route:
         """
         source, target = volume.storage, self.state.storage(volume.to)
         alike = source is not None and target is not None and source.type == target.type
-        place = source.zfs_place(self.state.storage_on(source.id, self.source)) if source is not None else None
-        if place is not None and volume.disk.base is not None:
-            # A linked clone has no reservation.
+        status = self.state.storage_on(source.id, self.source) if source is not None else None
+        place = source.zfs_place(status) if source is not None else None
+        if place is not None and _is_known_thin(volume.disk, status):
             place = replace(place, thin=True)
         return VolumeCopy(
             size=volume.full_copy,

@@ -247,6 +247,7 @@ class Shortage:
 EVERY_BLOCK = "a live migration to LVM-thin writes every block, whatever discard says"
 RAIDZ = "small blocks take more space on raidz"
 RESERVED = "a thick volume with a snapshot takes its reservation plus its data"
+ASSUMED = "a reservation is assumed, because the storage is not sparse, and only SSH to the source would show it"
 UNKNOWN_LAYOUT = "the layout of the pool is unknown, and raidz may need that much"
 
 
@@ -287,11 +288,14 @@ def _with_reservation(data: SpaceNeed, copy: VolumeCopy, reserved: int) -> Space
     # A stream whose reservation does not fit arrives without it, and leaves a thin volume.
     least = data.least if copy.stream else reserved
     lasting = reserved + data.least if keeps_snapshot else max(reserved, data.least)
+    reasons = [*data.reasons, RESERVED]
+    if copy.stream and copy.reserved is None:
+        reasons.append(ASSUMED)
     return SpaceNeed(
         least,
         data.most + reserved,
         full=data.full,
-        reasons=(*data.reasons, RESERVED),
+        reasons=tuple(reasons),
         beyond_least=lasting - least,
         beyond_full=reserved if keeps_snapshot else 0,
     )
