@@ -33,12 +33,19 @@ class LongCopy:
 
 
 def check_long_copies(
-    state: ClusterState, copies: Sequence[LongCopy], *, at_once: int, bwlimit: float, thresholds: Thresholds
+    state: ClusterState,
+    copies: Sequence[LongCopy],
+    *,
+    at_once: int,
+    bwlimit: float,
+    thresholds: Thresholds,
+    by_ha: int = 1,
 ) -> Iterator[Finding]:
     """Warn if copies can fill the only link of corosync while HA is armed, and name a limit that prevents it.
 
     :param at_once: the most copies that share the link of a node.
     :param bwlimit: the limit of each move in KiB/s; 0 for none. The HA manager ignores it.
+    :param by_ha: the most copies that HA starts at once, whatever ``parallel`` says.
     """
     is_armed = state.ha_resources and (state.ha is None or not state.ha.disarm_mode)
     if not is_armed or state.options is None:
@@ -62,6 +69,11 @@ def check_long_copies(
     if not wild:
         return
     remedy = _advise_limits(link, at_once, ha=any(copy.ha for copy in wild))
+    if by_ha > 1:
+        remedy = (
+            f"limit migrations to {_advised_mib(link, at_once)} MiB/s in the datacenter options, because HA migrates"
+            f" {by_ha} guests at a time, whatever parallel says"
+        )
     if not mbit:
         remedy += " (that suits 1 Gbit/s; give link_mbit for another link)"
     yield FLOODED.found(

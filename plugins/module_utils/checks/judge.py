@@ -26,6 +26,7 @@ from . import (
     disk_size,
     disks,
     ha,
+    ha_limits,
     ha_recovery,
     imports,
     left_behind,
@@ -213,6 +214,7 @@ def move_kinds() -> dict[str, Kind]:
         partners.check_ha_partners,
         pinned.pinned_finding,
         corosync_link.check_long_copies,
+        ha_limits.ignored_limits_finding,
         node_failure.not_restarted_finding,
     )
     modules = {check.__module__ for check in found}

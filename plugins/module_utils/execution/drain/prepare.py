@@ -28,6 +28,7 @@ from ...model.verdicts.pending_undo import owed_starts
 from ...planning.drain import JudgedPlan, findings_as_sentences, judge_drain
 from ...planning.placement.budgets import budget_problems
 from ...planning.placement.flooding import flooding_findings
+from ...planning.placement.ha_limits import ignored_limit_findings
 from ...planning.placement.home import terraform_warnings
 from ...planning.placement.moves import MoveBuilder
 from ...planning.placement.plan import Fate, How, Move, Plan, Step, StepKind
@@ -129,6 +130,7 @@ def prepare_drain(work: DrainRecord, request: DrainRequest, report: Report) -> P
     _refuse_if_targets_too_old(plan, step, state)
     require_pauses_within_limit(state, plan.moves_of(step), request.move.max_pause, request.move.accept)
     findings += flooding_findings(plan, plan.moves_of(step), state, request.policy.judge)
+    findings += ignored_limit_findings(plan.moves_of(step), state, request.policy)
     shown = list(plan_warnings(findings, going_home=not request.emptied))
     # The plan has a line for the pending changes of each guest.
     shown = [item for item in shown if item.id not in {*request.policy.judge.accept, PENDING.id}]

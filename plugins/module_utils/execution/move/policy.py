@@ -92,8 +92,10 @@ def parse_move_policy(options: Mapping[str, Any], *, parallel_in_all: bool = Fal
     parallel = given.get("parallel", usual.source)
     if parallel_in_all:
         usual = ParallelLimits(parallel, parallel, parallel)
+    judge = parse_check_options(options, move_kinds())
+    live_options = tuple(name for name in ("max_pause", "with_conntrack_state") if given.get(name))
     return Policy(
-        judge=replace(parse_check_options(options, move_kinds()), terms=_shutdown_terms(given)),
+        judge=replace(judge, terms=_shutdown_terms(given), live_options=live_options),
         limits=ParallelLimits(
             source=parallel,
             target=given.get("parallel_target", usual.target),

@@ -22,6 +22,7 @@ from ...model.software.hypervisor import Versions, differing_versions
 from ...model.software.version import version_sort_key
 from ...model.state import ClusterState
 from ...planning.placement.flooding import flooding_findings
+from ...planning.placement.ha_limits import ignored_limit_findings
 from ...planning.placement.home import terraform_warnings
 from ...planning.placement.plan import Plan, StepKind
 from ...planning.placement.policy import Pinned
@@ -324,7 +325,9 @@ def _make_plan(
         task.report.say(f"The upgrade may have to wait, because {describe_tasks(busy)}.")
     for text in terraform_warnings(new_plan, state, policy.judge.placement):
         task.report.say(text, "yellow")
-    for found in flooding_findings(new_plan, new_plan.moves, state, policy.judge):
+    warnings = flooding_findings(new_plan, new_plan.moves, state, policy.judge)
+    warnings += ignored_limit_findings(new_plan.moves, state, policy)
+    for found in warnings:
         task.report.say(f"Warning: {format_warning(found.as_dict())}", "yellow")
     if new_plan.problems:
         raise Blocked(

@@ -9,6 +9,7 @@ from collections.abc import Iterable, Sequence
 from ...checks.corosync_link import LongCopy, check_long_copies
 from ...checks.finding import Finding
 from ...model.state import ClusterState
+from .ha_limits import batches_of_ha, running_at_once
 from .options import Options
 from .plan import Move, Plan
 
@@ -23,8 +24,13 @@ def flooding_findings(plan: Plan, moves: Iterable[Move], state: ClusterState, op
     if not long:
         return []
     at_once = max(_most_beside(move, long) for move in long[:_MOST_LOOKED_AT])
+    by_ha = 1
+    for batch in batches_of_ha(long):
+        by_ha = max(by_ha, sum(running_at_once(state, (move.source for move in batch))))
     copies = [LongCopy(move.label, move.source, move.target, ha=move.ha) for move in long]
-    found = check_long_copies(state, copies, at_once=at_once, bwlimit=options.bwlimit, thresholds=options.thresholds)
+    found = check_long_copies(
+        state, copies, at_once=max(at_once, by_ha), by_ha=by_ha, bwlimit=options.bwlimit, thresholds=options.thresholds
+    )
     return [item for item in found if item.id not in options.accept]
 
 

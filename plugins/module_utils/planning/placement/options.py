@@ -31,6 +31,7 @@ class Options:
     :ivar bwlimit: KiB/s of each move, for estimates; 0 for no limit.
     :ivar homes: the node from which the work has taken each guest, by VMID.
     :ivar changes: what the work has changed about those guests, by VMID.
+    :ivar live_options: the names of the user's options for live migrations that only a request can obey.
     """
 
     accept: frozenset[str] = frozenset()
@@ -46,6 +47,7 @@ class Options:
     homes: Mapping[int, str] = field(default_factory=dict)
     changes: Mapping[int, GuestChanges] = field(default_factory=dict)
     terms: ShutdownTerms = field(default_factory=ShutdownTerms)
+    live_options: tuple[str, ...] = ()
 
     def changes_to_undo(self, vmid: int, target: str) -> GuestChanges:
         """Return what was changed about a guest if the target is its home; otherwise nothing."""
