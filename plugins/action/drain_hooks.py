@@ -13,7 +13,7 @@ from ..module_utils.execution.drain.maintenance_mode import migrated_guests, wit
 from ..module_utils.inputs.files import absolute_path
 from ..plugin_utils.actions import ApiAction
 from ..plugin_utils.reports import page
-from ..plugin_utils.task_files import require_loadable
+from ..plugin_utils.task_files import find_hook
 
 
 class ActionModule(ApiAction):
@@ -24,10 +24,10 @@ class ActionModule(ApiAction):
             return self._total()
         if self._task.args.get("step") != "load":
             return super().act()
-        require_loadable(self, "drain_node", self.options()["files"])
+        paths = {name: find_hook(self, "drain_node", name) for name in self.options()["files"] if name}
         if report := self._templar.template(self._vars.get("drain_node_report", "")):
             page.ready(str(absolute_path(str(report))))
-        return {"changed": False}
+        return {"changed": False, "paths": paths}
 
     def _total(self) -> dict[str, Any]:
         """Print how many guests the drain and HA have migrated, and write the drain's report again with all of them."""

@@ -9,17 +9,22 @@ import json
 from typing import Any
 
 from ansible.errors import AnsibleError
+from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 
 from ..module_utils.api.errors import Blocked
+from ..module_utils.argument_spec import CONNECTION_SPEC
 from ..module_utils.common.errors import Invalid
 from ..module_utils.common.ignoring import ignoring
 from ..plugin_utils.action import ROLES
 from ..plugin_utils.extra_vars import role_variables
 from ..plugin_utils.inventory_action import InventoryAction
+from ..plugin_utils.role_entries import RoleEntry, is_in_lockstep, note_entry, read_entry
 from ..plugin_utils.run_marks import claim, read_mark
 
-_IN_LOCKSTEP = ("linear", "debug", "mitogen_linear")
-"""Strategies under which no host begins a task before all have ended the one before."""
+_SPEC = {
+    "role": {"type": "str", "required": True},
+    "step": {"type": "str", "required": True, "choices": ["choose", "finish", "follow"]},
+}
 
 
 class ActionModule(InventoryAction):
@@ -28,16 +33,20 @@ class ActionModule(InventoryAction):
     _supports_async = False
 
     def act(self) -> dict[str, Any]:
-        options = self.options()
-        role = options["role"]
+        # The work of the role reports what is wrong with the connection options.
+        own = {name: value for name, value in self._task.args.items() if name not in CONNECTION_SPEC}
+        checked = ArgumentSpecValidator(_SPEC).validate(own)
+        if checked.error_messages:
+            raise Invalid(checked.error_messages[0])
+        role, step = own["role"], own["step"]
         try:
-            if options["step"] == "choose":
-                leader = self._choose_leader(role)
-                return {"changed": False, "leads": leader == self._host, "leader": leader, "call": self._key()}
-            if options["step"] == "finish":
-                claim(self._key("finished", self._host), "yes")
+            if step == "choose":
+                return self._choose(role)
+            entry = read_entry(self, role, self._host)
+            if step == "finish":
+                claim(f"finished {entry.call} {self._host}", "yes")
                 return {"changed": False}
-            return {"changed": False, "variables": self._results_of_leader(role)}
+            return {"changed": False, "variables": self._results_of_leader(role, entry)}
         except OSError as problem:
             raise Invalid(f"The temporary folder of Ansible cannot be written ({problem}). Make room there.") from None
 
@@ -45,42 +54,45 @@ class ActionModule(InventoryAction):
     def _host(self) -> str:
         return str(self._vars["inventory_hostname"])
 
-    def _key(self, *parts: str) -> str:
-        """Return the name of a mark that belongs to this call of the role."""
-        # A task that no role has included takes its turn for the whole play.
-        call = self._task.get_first_parent_include() or self._task.get_play()
-        return "\n".join([call._uuid, *parts])
+    def _choose(self, role: str) -> dict[str, Any]:
+        call, leader, cluster = self._task._uuid, self._host, ""
+        is_alone = self._vars["ansible_play_batch"] == [self._host]
+        if not is_alone:
+            cluster = self.snapshot("cluster").get("ca_fingerprint") or ""
+        if cluster and is_in_lockstep(self):
+            leader = self._first_with_request(role, cluster)
+        note_entry(self, role, RoleEntry(call=call, leader=leader, cluster=cluster))
+        return {
+            "changed": False,
+            "leads": leader == self._host,
+            "leader": leader,
+            "call": call,
+            "alone": is_alone,
+            "check_mode": bool(self._task.check_mode),
+        }
 
-    def _choose_leader(self, role: str) -> str:
-        request = self._request(role)
-        # Each batch of serial has its own leader. ansible_play_batch lacks the failed hosts, which still run "always".
+    def _first_with_request(self, role: str, cluster: str) -> str:
+        """Return the first host of the batch that has come with this cluster and the same variables of the role."""
+        # ansible_play_batch lacks the failed hosts, which still run "always".
         batch = sorted(host.name for host in self._task.get_variable_manager()._inventory.get_hosts())
-        leader = self._host if request is None else claim(self._key("request", request, *batch), self._host)
-        return claim(self._key("leader", self._host), leader)
-
-    def _request(self, role: str) -> str | None:
-        """Return the cluster and the variables of the role as text, or None if this host has to work by itself."""
-        if self._task.get_play().strategy.rpartition(".")[2] not in _IN_LOCKSTEP:
-            return None
-        cluster = self.snapshot("cluster").get("ca_fingerprint")
         names = [name for name in (*role_variables(ROLES)[role], "pve_placement") if name in self._vars]
-        if cluster:
-            # The work itself reports a variable that is not defined.
-            with ignoring(AnsibleError):
-                values = self._templar.template({name: self._vars[name] for name in names})
-                return json.dumps([cluster, values], default=str)
-        return None
+        # The work itself reports a variable that is not defined.
+        with ignoring(AnsibleError):
+            values = self._templar.template({name: self._vars[name] for name in names})
+            return claim(json.dumps([self._task._uuid, batch, cluster, values], default=str), self._host)
+        return self._host
 
-    def _results_of_leader(self, role: str) -> dict[str, Any]:
+    def _results_of_leader(self, role: str, entry: RoleEntry) -> dict[str, Any]:
         """Return what the role has registered on the host that has done its work.
 
         :raises Blocked: that work has failed, so this host must not go on either.
         """
-        leader = read_mark(self._key("leader", self._host)) or self._host
+        leader = entry.leader or self._host
         if leader == self._host:
             return {}
-        if read_mark(self._key("finished", leader)) is None:
+        if read_mark(f"finished {entry.call} {leader}") is None:
             raise Blocked(f"The role {role} runs once for the cluster, and has failed on {leader}; see above.")
-        known = self._vars["hostvars"][leader]
-        options = role_variables(ROLES)[role]
-        return {name: known[name] for name in known if name.startswith(f"{role}_") and name not in options}
+        # hostvars would also have the user's inventory variables whose names begin like those of the role.
+        known = self._task.get_variable_manager()._nonpersistent_fact_cache.get(leader, {})
+        own = {*role_variables(ROLES)[role], f"{role}_chosen"}
+        return {name: known[name] for name in known if name.startswith(f"{role}_") and name not in own}

@@ -19,6 +19,7 @@ from ..module_utils.api.errors import Blocked
 from ..module_utils.argument_spec import normalize_options, with_policy
 from ..module_utils.common.codec import deserialize, serialize
 from ..module_utils.common.errors import Invalid
+from ..module_utils.common.quantity import format_short_list
 from ..module_utils.common.spelling import match_ignoring_case
 from ..module_utils.execution.guest.identity import with_recognized_guests
 from ..module_utils.execution.move.policy import POLICY, WHOLE
@@ -32,19 +33,22 @@ from ..plugin_utils.action import ROLES
 from ..plugin_utils.commands import homing_command
 from ..plugin_utils.inventory_action import InventoryAction
 from ..plugin_utils.node_host import host_of
-from ..plugin_utils.play_nodes import read_play_nodes
+from ..plugin_utils.play_nodes import PlayNodes, read_play_nodes
 from ..plugin_utils.reports import page
+from ..plugin_utils.role_entries import RoleEntry, entries_of_call, is_in_lockstep
 from ..plugin_utils.run_marks import read_note, write_note
-from ..plugin_utils.task_files import require_loadable
+from ..plugin_utils.task_files import find_hook
 from ..plugin_utils.upgrade_output import UpgradeTerminal
-from ..plugin_utils.upgrade_results import parts_of_round, result_of_host, upgraded_nodes
+from ..plugin_utils.upgrade_results import result_of_host, upgraded_nodes
 from ..plugin_utils.upgrade_series import Series, aim_of, confined_to, require_known_batch
 from ..plugin_utils.versions_file import read_versions_file, write_versions_file
 from .upgrade_report import without_secrets
 
-PREFIX = "rolling_upgrade_"
+ROLE = "rolling_upgrade"
+PREFIX = f"{ROLE}_"
 _TASK_FILES = ("before", "install", "restart", "after", "before_drain", "after_drain", "find_needs")
 _NODE_LISTS = ("nodes", "to", "order", "last")
+_DISRUPTIVE_STEPS = ("begin_round", "empty", "start_installation", "switch_sources", "allow_restarts", "restart")
 
 
 class ActionModule(InventoryAction):
@@ -91,12 +95,24 @@ class ActionModule(InventoryAction):
     def _look(self, call: Call, variables: dict[str, Any]) -> dict[str, Any]:
         """Take the first step, and decide whether the play confines the role to a batch."""
         require_known_batch(self._vars)
-        play = read_play_nodes(self, call.session, self._registered("inventory").get("hosts", {}))
-        found = {"changed": False, "play_nodes": dict(play.of_batch)}
+        entries = entries_of_call(self, ROLE)
+        # Out of lockstep, the other hosts may yet enter.
+        entered = entries if is_in_lockstep(self) else self._vars["ansible_play_batch"]
+        play = read_play_nodes(self, call.session, self._registered("inventory").get("hosts", {}), entered)
+        self._require_one_leader(entries, play)
+        inside = {host: node for host, node in play.of_batch.items() if host in entries}
+        files = self._hook_files(variables)
+        variables = variables | files
+        found: dict[str, Any] = {"changed": False, "play_nodes": inside, "files": files}
         with self._series() as series:
             series.has_failed = False
-            if not play.is_partial or variables["nodes"] or variables["state"] == "abandoned":
+            if variables["nodes"] or variables["state"] == "abandoned":
                 return found | self._step(call, variables)
+            if not play.is_partial:
+                if len(set(inside.values())) == 1:
+                    found["stands_for_cluster"] = next(iter(inside.values()))
+                return found | self._step(call, variables)
+            found["left_out"] = list(play.left_out)
             batch = series.begin(play, aim_of(variables), self._vars["hostvars"])
             found["batch"] = serialize(batch)
             if reason := series.reason_to_skip(variables["max_nodes"]):
@@ -105,9 +121,47 @@ class ActionModule(InventoryAction):
             series.began = series.began or result["began"]
             return found | result | {"began": series.began}
 
+    def _require_one_leader(self, entries: Mapping[str, RoleEntry], play: PlayNodes) -> None:
+        """:raises Invalid: several hosts would run the upgrade of this cluster side by side."""
+        cluster = self._registered("cluster").get("ca_fingerprint")
+        leaders = {entry.leader for entry in entries.values() if entry.cluster == cluster}
+        leaders.add(self._vars["inventory_hostname"])
+        if is_in_lockstep(self):
+            cause, remedy = "their variables of the role differ", "Give them the same values"
+        else:
+            leaders.update(play.of_batch)
+            cause, remedy = f"the play has the strategy {self._task.get_play().strategy}", "Use strategy: linear"
+        if len(leaders) > 1:
+            raise Invalid(
+                f"{format_short_list(sorted(leaders))} would run the upgrade of one cluster side by side, because"
+                f" {cause}. {remedy}, or set serial: 1."
+            )
+
+    def _hook_files(self, variables: Mapping[str, Any]) -> dict[str, str]:
+        """Return the file of each hook. A default means the role's file, even if the user has one of that name."""
+        defaults = self._task._role.get_default_vars() if self._task._role else {}
+        files = {}
+        for hook in _TASK_FILES:
+            default = defaults.get(PREFIX + hook)
+            # The same name, set by the user, is equal to the default, but is another object.
+            is_default = self._vars.get(PREFIX + hook, default) is default
+            files[hook] = variables[hook] if is_default else find_hook(self, ROLE, variables[hook])
+        return files
+
+    def _require_no_failure(self, call: Call) -> None:
+        """:raises Blocked: a step has failed, and a loop or ``ignore_errors`` goes on to one that disrupts a node."""
+        step, hook = call.params["step"], call.params["hook"]
+        if step in _DISRUPTIVE_STEPS or (step == "allow_hook" and hook != "after_drain"):
+            with self._series() as series:
+                if series.has_failed:
+                    call.session.written.mention_none = False
+                    raise Blocked("An earlier task of the role has failed. Fix the cause, and run the play again.")
+
     def _go_on(self, call: Call, variables: dict[str, Any]) -> dict[str, Any]:
         """Take a later step. If it is for other hosts of the batch, those report the change in the end."""
+        self._require_no_failure(call)
         run = self._registered("run")
+        variables = variables | dict(run.get("files", {}))
         if "batch" in run:
             variables = confined_to(deserialize(PlayBatch, run["batch"]), variables)
         result = self._step(call, variables)
@@ -124,6 +178,8 @@ class ActionModule(InventoryAction):
             call.check,
             with_commands=self.with_commands,
             homing_command=partial(homing_command, self._loader),
+            left_out=self._registered("run").get("left_out", ()),
+            stands_for_cluster=self._registered("run").get("stands_for_cluster", ""),
         )
         step = call.params["step"]
         if step == "look":
@@ -141,9 +197,6 @@ class ActionModule(InventoryAction):
         if step == "complete" and task.request.batch is not None:
             self._hand_on(task, variables)
         result = run_step(task, terminal, {**call.params, "why": without_secrets(call.params["why"] or "")})
-        if step == "begin_round":
-            listed = self._vars[f"{PREFIX}round_steps"]
-            result["parts"] = parts_of_round(listed, result.get("steps", ()), task.request.hooks)
         if step == "close" and result:
             journal = result.pop("journal")
             result |= terminal.write_report(journal) | {"upgraded": upgraded_nodes(journal)}
@@ -163,15 +216,9 @@ class ActionModule(InventoryAction):
                 series.memory_mib |= record.memory_mib
 
     def _result_of_role(self) -> dict[str, Any]:
-        """Return the result for this host. The host that has done the work also prints the summary.
-
-        :raises Blocked: that work has failed on another host.
-        """
+        """Return the result for this host. The host that has done the work also prints the summary."""
         host, run = self._vars["inventory_hostname"], self._registered("run")
-        turn = self._templar.template(self._registered("shared_turn"))
-        leader = turn.get("leader", host)
-        if leader != host and self._vars["hostvars"][leader].get(f"{PREFIX}succeeded") != turn["call"]:
-            raise Blocked(f"The role rolling_upgrade runs once for the cluster, and has failed on {leader}; see above.")
+        leader = self._registered("chosen").get("leader", host)
         reported = self._outcome()
         upgraded = reported.get("upgraded", {})
         if leader == host:
@@ -185,8 +232,8 @@ class ActionModule(InventoryAction):
                 if not series.has_failed:
                     series.at_work = ()
         result = result_of_host(run.get("play_nodes", {}).get(host, ""), upgraded, reported)
-        if upgraded and leader == host and not run["play_nodes"] and not self._task.check_mode:
-            # The host stands for the whole cluster.
+        without_host = set(upgraded) - set(run.get("play_nodes", {}).values())
+        if without_host and leader == host and not self._task.check_mode:
             result["changed"] = True
         return result
 
@@ -234,7 +281,6 @@ class ActionModule(InventoryAction):
         return {name.removeprefix(PREFIX) for name in given if ours or name.startswith(PREFIX)}
 
     def _require_files(self, variables: dict[str, Any]) -> None:
-        require_loadable(self, "rolling_upgrade", [variables[name] for name in _TASK_FILES])
         if variables["save_versions"] and os.environ.get("PVE_MOBILITY_REHEARSAL"):
             raise Invalid("A rehearsal tests no packages, so it has no versions to save. Leave out save_versions.")
         if variables["save_versions"]:

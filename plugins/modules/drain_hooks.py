@@ -111,6 +111,12 @@ migrated:
   type: int
   version_added: 1.7.0
   sample: 3
+paths:
+  description: Where each of O(files) was found.
+  returned: success, with O(step=load)
+  type: dict
+  sample: {silence.yml: /srv/ansible/tasks/silence.yml}
+  version_added: 1.9.0
 failure:
   description: Details. C(kind) is one of R(these errors, ansible_collections.pve.mobility.docsite.errors).
   returned: failure

@@ -11,7 +11,7 @@ module: role_turn
 short_description: Internal - let a role work once for each cluster
 version_added: 1.3.0
 description:
-  - Only the roles of the collection call this module, if their play has several hosts.
+  - Only the roles of the collection call this module.
   - Hosts that have the same cluster and the same variables of the role ask for the same work. One of them does it. The
     others get its results, and fail if it fails.
 notes:
@@ -69,6 +69,18 @@ call:
   type: str
   sample: 0242ac11-0002-5e0f-7b1c-00000000001a
   version_added: 1.8.0
+alone:
+  description: Whether the batch has no other host.
+  returned: success, with O(step=choose)
+  type: bool
+  sample: false
+  version_added: 1.9.0
+check_mode:
+  description: Whether the role runs in check mode, by C(--check) or by the keyword.
+  returned: success, with O(step=choose)
+  type: bool
+  sample: false
+  version_added: 1.9.0
 variables:
   description: What the role has registered on the host that has done the work. Empty on that host.
   returned: success, with O(step=follow)

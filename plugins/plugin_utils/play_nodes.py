@@ -1,10 +1,10 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Which nodes the user's play is for, and which of them ``serial`` and ``--limit`` leave to a role."""
+"""Which nodes the user's play is for, and which of them ``serial``, ``--limit`` and ``when`` leave to a role."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from itertools import takewhile
 
@@ -15,32 +15,36 @@ from ..module_utils.api.session import Session
 from .action import ROLES
 from .inventory_action import InventoryAction
 from .play_hosts import matching
+from .role_entries import is_run_once
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PlayNodes:
     """The nodes of one cluster in a play. All is empty if the play is for none of them, such as one for localhost.
 
-    :ivar of_batch: by host, the nodes of the current batch that have not failed.
+    :ivar of_batch: by host, the nodes of the current batch that have not failed, and that the role works for.
     :ivar earlier: by host, the nodes of the batches before it, also those that have failed.
-    :ivar others: the nodes of the other batches that have not failed.
+    :ivar others: the nodes of the batches after it that have not failed.
+    :ivar left_out: the nodes of the cluster that neither this batch nor another one has.
     :ivar outside_limit: the host of each node that ``--limit`` leaves out.
-    :ivar is_partial: whether the batch or the limit leaves out a node.
+    :ivar is_partial: whether the role keeps to ``of_batch``. Otherwise its hosts stand for the whole cluster.
     :ivar has_other_batches: whether the play also runs for nodes that are not in this batch.
     """
 
     of_batch: Mapping[str, str] = field(default_factory=dict)
     earlier: Mapping[str, str] = field(default_factory=dict)
     others: tuple[str, ...] = ()
+    left_out: tuple[str, ...] = ()
     outside_limit: Mapping[str, str] = field(default_factory=dict)
     is_partial: bool = False
     has_other_batches: bool = False
 
 
-def read_play_nodes(action: InventoryAction, session: Session, main_hosts: Mapping[str, str]) -> PlayNodes:
+def read_play_nodes(action: InventoryAction, session: Session, main_hosts: Mapping[str, str], entered: Collection[str] | None = None) -> PlayNodes:
     """Compare the hosts of the task's play with the nodes of its cluster.
 
     :param main_hosts: by node, the host to which its tasks are delegated.
+    :param entered: the hosts that have entered the role; by default all of the batch.
     """
     if action.playbook.parent == ROLES.with_name("playbooks"):
         # There, a host stands for its cluster, and a limit is checked before a role runs.
@@ -57,7 +61,8 @@ def read_play_nodes(action: InventoryAction, session: Session, main_hosts: Mappi
         return PlayNodes()
     shell = action._shell
     by_node = {node: shell.hosts_among(session, node, in_play, host) for node, host in main_hosts.items()}
-    if (limit or play.serial) and not any(by_node.values()) and shell.node_of(session, variables["inventory_hostname"]):
+    may_be_partial = limit or play.serial or len(entered or ()) > 1
+    if may_be_partial and not any(by_node.values()) and shell.node_of(session, variables["inventory_hostname"]):
         # The play is for nodes, but neither names nor addresses tell which.
         by_node = {node: [host for host in in_play if shell.node_of(session, host) == node] for node in main_hosts}
     nodes: dict[str, str] = {}
@@ -70,15 +75,38 @@ def read_play_nodes(action: InventoryAction, session: Session, main_hosts: Mappi
     if not nodes:
         return PlayNodes()
     of_batch = {host: nodes[host] for host in batch if host in nodes}
-    others = []
-    if play.serial:
-        others = [host for host in running if host in nodes and host not in batch]
-    before_batch = takewhile(lambda host: host not in batch, running)
+    is_partial = bool(outside_limit) or set(of_batch.values()) != set(nodes.values())
+    # With run_once, one host stands for its batch.
+    if entered is not None and not is_run_once(action):
+        inside = {host: node for host, node in of_batch.items() if host in entered}
+        has_serial = any(str(size) != "0" for size in play.serial)
+        is_partial |= has_serial and inside != of_batch
+        is_partial |= 1 < len(set(inside.values())) < len(main_hosts)
+        of_batch = inside
+    before, after = _other_batches(action)
+    of_others = {nodes[host] for host in (*before, *after) if host in nodes}
     return PlayNodes(
         of_batch=of_batch,
-        earlier={host: nodes[host] for host in before_batch if host in others},
-        others=tuple(nodes[host] for host in others if host in variables["ansible_play_hosts"]),
+        earlier={host: nodes[host] for host in before if host in nodes},
+        others=tuple(nodes[host] for host in after if host in nodes and host in variables["ansible_play_hosts"]),
+        left_out=tuple(node for node in main_hosts if node not in of_others and node not in of_batch.values()),
         outside_limit=outside_limit,
-        is_partial=bool(outside_limit) or set(of_batch.values()) != set(nodes.values()),
-        has_other_batches=bool(others),
+        is_partial=is_partial,
+        has_other_batches=bool(of_others),
     )
+
+
+def _other_batches(action: InventoryAction) -> tuple[list[str], list[str]]:
+    """Return the hosts of the batches before this one, and of those after it. Shuffled hosts may be either."""
+    play, inventory = action._task.get_play(), action._task.get_variable_manager()._inventory
+    if not play.serial:
+        return [], []
+    # ansible_play_hosts_all ignores the order of the play.
+    pattern = action._templar.template(play.hosts)
+    hosts = [host.name for host in inventory.get_hosts(pattern, ignore_restrictions=True, order=play.order)]
+    batch = set(action._vars["ansible_play_batch"])
+    others = [host for host in hosts if host not in batch]
+    if play.order == "shuffle":
+        return others, others
+    before = list(takewhile(lambda host: host not in batch, hosts))
+    return before, others[len(before) :]

@@ -1,11 +1,12 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Loads the user's files of tasks early. Ansible would only do that when they are due, with guests already moved."""
+"""Finds and loads the user's hooks early. Ansible would only do that when they are due, with guests already moved."""
 
 from __future__ import annotations
 
 import os
 from collections.abc import Iterable, Iterator, Mapping
+from pathlib import Path
 from typing import Any
 
 from ansible.errors import AnsibleError, AnsibleUndefinedVariable
@@ -13,25 +14,67 @@ from ansible.playbook.helpers import load_list_of_blocks
 from ansible.playbook.task_include import TaskInclude
 
 from ..module_utils.common.errors import Invalid
-from ..module_utils.common.ignoring import log_ignored
 from .action import ROLES, Action
 
-
-def require_loadable(action: Action, role: str, paths: Iterable[str]) -> None:
-    """Check the files as ``--syntax-check`` would. :raises Invalid: one is missing, or is not a valid list of tasks."""
-    for path in filter(None, paths):
-        try:
-            found = action._find_needle("tasks", path)
-        except AnsibleError as error:
-            log_ignored(error)
-            found = str(ROLES / role / "tasks" / path)
-        if not os.path.isfile(found):
-            raise Invalid(f"The file of tasks {path} does not exist. Correct its path.")
-        if not found.startswith(f"{ROLES}/"):
-            _load(action, found, set())
+_FOR_HOOKS = ("install.yml", "restart.yml", "find_needs.yml")
+"""The files of a role that a user may name."""
 
 
-def _load(action: Action, path: str, loaded: set[str]) -> None:
+def find_hook(action: Action, role: str, name: str) -> str:
+    """Return the path of the user's file, checked as ``--syntax-check`` would. Ansible would prefer a file of the role.
+
+    Without such a file, a name that the role offers to hooks is returned as it is. So is an empty name.
+
+    :raises Invalid: the file is missing, or is not a valid list of tasks.
+    """
+    if not name:
+        return ""
+    path = _find_in(_folders_of_user(action), name)
+    if path is not None:
+        _load(action, role, path, set())
+        return path
+    if os.path.basename(name) in _FOR_HOOKS and _find_in([ROLES / role], name):
+        return name
+    raise Invalid(f"The file of tasks {name} does not exist. Correct its path.")
+
+
+def _folders_of_user(action: Action) -> list[Path]:
+    """Return the folder of the playbook, then those of the user's roles and files that have led to this task."""
+    folders = [action._loader.get_basedir(), *action._task.get_search_path()]
+    include = action._task.get_first_parent_include()
+    while include is not None:
+        folders.append(os.path.dirname(include.get_path()))
+        include = include.get_first_parent_include()
+    found = []
+    for folder in map(Path, folders):
+        if folder.resolve() == ROLES.with_name("playbooks"):
+            found.append(Path.cwd())
+        elif not folder.resolve().is_relative_to(ROLES):
+            found.append(folder)
+    return found
+
+
+def _find_in(folders: Iterable[Path], name: str) -> str | None:
+    name = os.path.expanduser(os.path.expandvars(name))
+    for folder in folders:
+        for path in map(os.path.abspath, (folder / "tasks" / name, folder / name)):
+            if os.path.isfile(path):
+                return path
+    return None
+
+
+def _require_not_hidden(action: Action, role: str, hook: str, name: str) -> None:
+    """:raises Invalid: the hook includes a file of the user, and Ansible would run the role's file of that name."""
+    if os.path.isabs(name) or os.path.basename(name) in _FOR_HOOKS or not _find_in([ROLES / role], name):
+        return
+    if own := _find_in([Path(hook).parent, *_folders_of_user(action)], name):
+        raise Invalid(
+            f"The file of tasks {hook} includes {name}, but Ansible would run the file of the role {role} that has"
+            f" this name. Rename {own}, or include it by its full path."
+        )
+
+
+def _load(action: Action, role: str, path: str, loaded: set[str]) -> None:
     loaded.add(os.path.realpath(path))
     loader, task = action._loader, action._task
     context = {"role": task._role, "variable_manager": task.get_variable_manager(), "loader": loader}
@@ -47,9 +90,10 @@ def _load(action: Action, path: str, loaded: set[str]) -> None:
             return
         raise Invalid(f"The file of tasks {path} cannot be loaded: {_reason(problem)}") from None
     for name in _included(tasks):
+        _require_not_hidden(action, role, path, name)
         beside = os.path.join(os.path.dirname(path), name)
         if os.path.isfile(beside) and os.path.realpath(beside) not in loaded:
-            _load(action, beside, loaded)
+            _load(action, role, beside, loaded)
 
 
 def _reason(problem: AnsibleError) -> str:

@@ -4,13 +4,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
 from ansible.utils.display import Display
 
 from ..module_utils.common.errors import Invalid
+from ..module_utils.common.quantity import format_short_list
 from ..module_utils.model.software.hypervisor import Versions
 from ..module_utils.model.state import ClusterState
 from ..module_utils.planning.placement.plan import Plan
@@ -31,13 +32,21 @@ _NOBODY = f"There is no terminal on which to confirm the plan. {_AUTO} --check o
 
 @dataclass(frozen=True, slots=True)
 class UpgradeTerminal:
-    """:ivar variables: of the role, without its prefix. :ivar check: check mode."""
+    """The operator of an upgrade.
+
+    :ivar variables: of the role, without its prefix.
+    :ivar check: check mode.
+    :ivar left_out: the nodes that the play excludes.
+    :ivar stands_for_cluster: the only node that has entered the role, if the plan is for all nodes.
+    """
 
     variables: Mapping[str, Any]
     report: Report
     check: bool
     with_commands: Callable[[Any], Any]
     homing_command: Callable[[], str]
+    left_out: Sequence[str] = ()
+    stands_for_cluster: str = ""
 
     def require_somebody_to_ask(self) -> None:
         """:raises Invalid: the plan would have to be confirmed, and nobody could answer."""
@@ -55,11 +64,24 @@ class UpgradeTerminal:
         self.report.say("")
         for text, colour in plan_show.upgrade_lines(plain):
             self.report.say(text, colour)
+        self._show_scope(plan)
         if path := self.variables["plan_report"]:
             values = plan_page.values(plain, state, policy.judge.thresholds.memory_headroom, forecast)
             page.write(path, "plan", values, plain)
         if not (plan.nodes or plan.moves or plan.problems or self.check):
             self._write(work_report.of_nodes(plan_show.title(plain), [], work_report.left_by(plain)), plain)
+
+    def _show_scope(self, plan: Plan) -> None:
+        """Name the nodes that the play has excluded, or that are planned although they have not entered the role."""
+        if self.left_out:
+            self.report.say(f"Left out by the play, and not upgraded: {format_short_list(self.left_out, 32)}.")
+        others = [node for node in plan.nodes if node != self.stands_for_cluster]
+        if self.stands_for_cluster and others:
+            self.report.say(
+                f"{self.stands_for_cluster} stands for its cluster, so this plan covers the other nodes too:"
+                f" {format_short_list(sorted(others), 32)}. To choose the nodes, set rolling_upgrade_nodes.",
+                "yellow",
+            )
 
     def save_versions(self, tested: Versions) -> bool:
         return write_versions_file(self.variables["save_versions"], tested)

@@ -39,8 +39,19 @@ DEFAULTS = {
     name.removeprefix("rolling_upgrade_"): value
     for name, value in yaml.safe_load((ROLE / "defaults/main.yml").read_text()).items()
 }
-LISTS = yaml.safe_load((ROLE / "vars/main.yml").read_text())
-ROUND, AT_END = LISTS["rolling_upgrade_round_steps"], LISTS["rolling_upgrade_purposes"]
+
+
+def _tasks(block):
+    for task in block:
+        yield from _tasks(task["block"]) if "block" in task else [task]
+
+
+_BEGIN, *ROUND, _MOVES = _tasks(yaml.safe_load((ROLE / "tasks/upgrade_round.yml").read_text()))
+(AT_END,) = (
+    task["loop"]
+    for task in _tasks(yaml.safe_load((ROLE / "tasks/upgrade.yml").read_text()))
+    if task.get("ansible.builtin.include_tasks") == "upgrade_moves.yml"
+)
 TASK_S = 1.0
 """What Ansible needs to start a task."""
 _NUMBERS = itertools.count(1)
@@ -151,14 +162,15 @@ class Job(Report):
 
     def _round(self):
         nodes = [step["node"] for step in self.step("begin_round")["steps"]]
-        for row in ROUND if nodes else ():
-            for node in nodes if row.get("each_node") or "step" not in row else [None]:
-                if "step" not in row:
-                    self._hook(row["hook"], node)
-                elif "hook" not in row or row["hook"] in self.looked["hooks"]:
-                    self.step(row["step"], node)
+        for task in ROUND if nodes else ():
+            if "when" in task and task["when"].split("'")[1] not in self.looked["hooks"]:
+                continue
+            for node in nodes if "loop" in task else [None]:
+                if "vars" in task:
+                    self._hook(task["vars"]["rolling_upgrade_hook"], node)
+                else:
+                    self.step(task["pve.mobility.upgrade_step"]["step"], node)
         if nodes:
-            self.step("end_round")
             self._moves("round")
 
     def _moves(self, purpose):

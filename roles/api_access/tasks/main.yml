@@ -1,7 +1,15 @@
 ---
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-- name: Work once for each cluster
-  ansible.builtin.include_tasks:
-    file: "{{ 'manage.yml' if ansible_play_batch | length == 1 else '../../../playbooks/tasks/once_for_cluster.yml' }}"
-  vars: {pve_role: api_access, pve_role_tasks: manage.yml}
+- name: Choose the host that works for the cluster
+  pve.mobility.role_turn: {role: api_access, step: choose}
+  register: api_access_chosen
+
+- name: Manage the account and its token
+  ansible.builtin.include_tasks: manage.yml
+  when: api_access_chosen.leads
+
+- name: Share the results with the other hosts
+  ansible.builtin.include_tasks: ../../../playbooks/tasks/share_results.yml
+  vars: {pve_role: api_access}
+  when: not api_access_chosen.alone

@@ -22,5 +22,5 @@
   vars: {api_access_quiet: true}
 
 - name: Show the privileges
-  ansible.builtin.debug:
-    msg: "{{ lookup('ansible.builtin.template', 'report.txt.j2').splitlines() }}"
+  pve.mobility.role_output:
+    text: "{{ lookup('ansible.builtin.template', 'report.txt.j2') }}"

@@ -41,8 +41,8 @@
   register: drain_storage_plan
 
 - name: Show the plan
-  ansible.builtin.debug:
-    msg: "{{ lookup('ansible.builtin.template', 'plan.txt.j2').splitlines() }}"
+  pve.mobility.role_output:
+    text: "{{ lookup('ansible.builtin.template', 'plan.txt.j2') }}"
 
 - name: Drain the storage
   pve.mobility.drain_storage:
@@ -72,8 +72,8 @@
          else drain_storage_plan | combine(drain_storage_run.failure, {'empty': false}) }}
 
 - name: Show what is left, and what to do about it
-  ansible.builtin.debug:
-    msg: "{{ lookup('ansible.builtin.template', 'rest.txt.j2').splitlines() }}"
+  pve.mobility.role_output:
+    text: "{{ lookup('ansible.builtin.template', 'rest.txt.j2') }}"
 
 - name: Make sure that nothing failed
   ansible.builtin.assert:
@@ -92,6 +92,6 @@
     drain_storage_own: "{{ drain_storage_result.stays | rejectattr('node', 'in', drain_storage_inventory.outside_limit | default({})) }}"
     drain_storage_left: "{{ drain_storage_own | rejectattr('guest', 'in', drain_storage_plan.excluded) }}"
   when:
-    - drain_storage_require_empty
-    - not ansible_check_mode
+    - drain_storage_require_empty | bool
+    - not drain_storage_check_mode
     - drain_storage_result.waiting | default([]) | length == 0

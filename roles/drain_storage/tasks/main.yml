@@ -1,7 +1,15 @@
 ---
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-- name: Work once for each cluster
-  ansible.builtin.include_tasks:
-    file: "{{ 'empty.yml' if ansible_play_batch | length == 1 else '../../../playbooks/tasks/once_for_cluster.yml' }}"
-  vars: {pve_role: drain_storage, pve_role_tasks: empty.yml}
+- name: Choose the host that works for the cluster
+  pve.mobility.role_turn: {role: drain_storage, step: choose}
+  register: drain_storage_chosen
+
+- name: Move the disks off the storage
+  ansible.builtin.include_tasks: empty.yml
+  when: drain_storage_chosen.leads
+
+- name: Share the results with the other hosts
+  ansible.builtin.include_tasks: ../../../playbooks/tasks/share_results.yml
+  vars: {pve_role: drain_storage}
+  when: not drain_storage_chosen.alone

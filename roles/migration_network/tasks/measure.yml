@@ -12,15 +12,16 @@
 
 - name: Send zeros
   pve.mobility.ssh_speed_info:
-    source: "{{ item.0.node }}"
-    target: "{{ item.1.node }}"
-    address: "{{ item.1.address }}"
+    source: "{{ migration_network_pair.0.node }}"
+    target: "{{ migration_network_pair.1.node }}"
+    address: "{{ migration_network_pair.1.address }}"
     mib: "{{ migration_network_measure_mib }}"
     link_mbit: "{{ migration_network_proof.link_mbit | default(omit, true) }}"
-  delegate_to: "{{ migration_network_hosts[item.0.node] }}"
+  delegate_to: "{{ migration_network_hosts[migration_network_pair.0.node] }}"
   loop: "{{ migration_network_pairs }}"
   loop_control:
-    label: "{{ item.0.node }} to {{ item.1.node }}"
+    loop_var: migration_network_pair
+    label: "{{ migration_network_pair.0.node }} to {{ migration_network_pair.1.node }}"
   throttle: 1
   register: migration_network_sent
 

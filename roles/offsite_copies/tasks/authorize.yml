@@ -7,7 +7,7 @@
   delegate_to: "{{ offsite_copies_host }}"
   run_once: true
   vars:
-    offsite_copies_key_id: "{{ (item.split()[1] | hash('sha256'))[:16] }}"
+    offsite_copies_key_id: "{{ (offsite_copies_key.split()[1] | hash('sha256'))[:16] }}"
   block:
     - name: Allow the dataset for the SSH key of each node
       ansible.builtin.lineinfile:
@@ -17,7 +17,8 @@
         mode: "0600"
       loop: "{{ offsite_copies_keys }}"
       loop_control: &owner
-        label: "{{ item.split()[2:] | join(' ') }}"
+        loop_var: offsite_copies_key
+        label: "{{ offsite_copies_key.split()[2:] | join(' ') }}"
 
     - name: Find the home folder of root
       ansible.builtin.stat:
@@ -41,7 +42,7 @@
     - name: Authorize the new keys for that program
       ansible.builtin.lineinfile:
         path: ~/.ssh/authorized_keys
-        line: restrict,command="python3 -I ~/.ssh/pve-mobility-gate.py {{ offsite_copies_key_id }}" {{ item }}
+        line: restrict,command="python3 -I ~/.ssh/pve-mobility-gate.py {{ offsite_copies_key_id }}" {{ offsite_copies_key }}
         create: true
         # A node of another cluster has a link here, which matches this mode but not 0600.
         mode: u+rw
@@ -49,4 +50,4 @@
       loop_control: *owner
       when: >-
         offsite_copies_authorized.content | default('') | b64decode
-        is not search('^[^#\n]*' ~ item.split()[1] | regex_escape, multiline=true)
+        is not search('^[^#\n]*' ~ offsite_copies_key.split()[1] | regex_escape, multiline=true)

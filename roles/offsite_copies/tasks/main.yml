@@ -108,8 +108,8 @@
   register: offsite_copies_checked
 
 - name: Show the copies
-  ansible.builtin.debug:
-    msg: "{{ lookup('ansible.builtin.template', 'report.txt.j2').splitlines() }}"
+  pve.mobility.role_output:
+    text: "{{ lookup('ansible.builtin.template', 'report.txt.j2') }}"
   run_once: true
 
 - name: Make sure that every guest has a new copy

@@ -20,8 +20,8 @@
     replication_result: "{{ replication_run.failure if replication_run.failure is defined else replication_run }}"
 
 - name: Show the result
-  ansible.builtin.debug:
-    msg: "{{ lookup('ansible.builtin.template', 'summary.txt.j2').splitlines() }}"
+  pve.mobility.role_output:
+    text: "{{ lookup('ansible.builtin.template', 'summary.txt.j2') }}"
 
 - name: Make sure that no job failed
   ansible.builtin.assert:
@@ -34,7 +34,7 @@
     that: replication_result.broken | length == 0
     fail_msg: Not all replicas could be repaired. The reasons are shown above.
     quiet: true
-  when: replication_repair
+  when: replication_repair | bool
 
 - name: Make sure that every guest is replicated
   ansible.builtin.assert:
@@ -46,4 +46,4 @@
   vars:
     replication_uncopied: "{{ replication_result.broken | rejectattr('has_copy') }}"
     replication_labels: "{{ (replication_result.cannot + replication_uncopied) | map(attribute='label') | unique }}"
-  when: replication_require_all
+  when: replication_require_all | bool

@@ -1,7 +1,15 @@
 ---
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-- name: Work once for each cluster
-  ansible.builtin.include_tasks:
-    file: "{{ 'apply.yml' if ansible_play_batch | length == 1 else '../../../playbooks/tasks/once_for_cluster.yml' }}"
-  vars: {pve_role: replication, pve_role_tasks: apply.yml}
+- name: Choose the host that works for the cluster
+  pve.mobility.role_turn: {role: replication, step: choose}
+  register: replication_chosen
+
+- name: Apply the replication policy
+  ansible.builtin.include_tasks: apply.yml
+  when: replication_chosen.leads
+
+- name: Share the results with the other hosts
+  ansible.builtin.include_tasks: ../../../playbooks/tasks/share_results.yml
+  vars: {pve_role: replication}
+  when: not replication_chosen.alone

@@ -5,17 +5,18 @@
 # Sets rolling_upgrade_found: by node, what it needs. rolling_upgrade_find_needs can name another file of tasks.
 - name: Check and download the packages
   pve.mobility.node_packages:
-    node: "{{ item }}"
+    node: "{{ rolling_upgrade_candidate }}"
     state: "{{ rolling_upgrade_run.packages }}"
     goal: "{{ rolling_upgrade_run.goal or omit }}"
-    versions: "{{ rolling_upgrade_checked.versions[item] }}"
+    versions: "{{ rolling_upgrade_checked.versions[rolling_upgrade_candidate] }}"
     major: "{{ rolling_upgrade_run.major }}"
     accept_checks: "{{ rolling_upgrade_accept_checks }}"
     reboot: "{{ rolling_upgrade_run.reboot }}"
-  delegate_to: "{{ rolling_upgrade_inventory.hosts[item] | default(item) }}"
+  delegate_to: "{{ rolling_upgrade_candidate_host }}"
   loop: "{{ rolling_upgrade_unknown }}"
+  loop_control: {loop_var: rolling_upgrade_candidate}
   register: rolling_upgrade_asked
 
-- name: Add what is given
+- name: Add what rolling_upgrade_needs gives
   ansible.builtin.set_fact:
     rolling_upgrade_found: "{{ dict(rolling_upgrade_unknown | zip(rolling_upgrade_asked.results)) | combine(rolling_upgrade_needs) }}"

@@ -10,10 +10,13 @@
 
 - name: Run {{ pve_tasks | basename }}
   ansible.builtin.include_tasks:
-    file: "{{ pve_tasks }}"
+    file: "{{ rolling_upgrade_own_file }}"
     apply:
       ignore_unreachable: "{{ lookup('ansible.builtin.env', 'PVE_MOBILITY_UNREACHABLE') != '' }}"
       when: lookup('ansible.builtin.env', 'PVE_MOBILITY_UNREACHABLE_' ~ inventory_hostname) == rolling_upgrade_lost
+  # An import_tasks in that file reads this path again. It sees loop variables, but no registered ones.
+  loop: ["{{ pve_tasks }}"]
+  loop_control: {loop_var: rolling_upgrade_own_file}
 
 - name: Fail if a connection was lost
   ansible.builtin.fail:

@@ -11,4 +11,5 @@
 - name: Migrate the guests of one node after the other
   ansible.builtin.include_tasks: upgrade_batch.yml
   loop: "{{ rolling_upgrade_batches.steps | default([]) }}"
-  loop_control: {loop_var: rolling_upgrade_step, label: "{{ rolling_upgrade_node }}"}
+  # Without extended, Ansible merges the lists of several clusters, and can change their order.
+  loop_control: {loop_var: rolling_upgrade_step, extended: true, label: "{{ rolling_upgrade_node }}"}

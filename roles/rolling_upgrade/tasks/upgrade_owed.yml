@@ -7,7 +7,7 @@
   pve.mobility.upgrade_step: {step: find_owed}
   register: rolling_upgrade_owed
 
-- name: Run the hook after the guests run again
+- name: Run the hook after_drain
   ansible.builtin.include_tasks: upgrade_hook.yml
   vars: {rolling_upgrade_hook: after_drain}
   loop: "{{ rolling_upgrade_owed.steps }}"

@@ -10,7 +10,7 @@
   changed_when: true
 
 - name: Show the dataset that would be created
-  ansible.builtin.debug:
-    msg: "{{ zfs_storage_missing.dataset }} on {{ zfs_storage_missing.node }}"
+  pve.mobility.role_output:
+    text: "{{ zfs_storage_missing.dataset }} on {{ zfs_storage_missing.node }}"
   changed_when: true
-  when: ansible_check_mode
+  when: zfs_storage_check_mode

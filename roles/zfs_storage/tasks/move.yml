@@ -12,6 +12,8 @@
     deprecation: true
   when: zfs_storage_found.unlisted.storages != []
 
+# This defines the storages of the standard, and removes other IDs of their datasets. A guest only gets a new ID while it is off:
+# with zfs_storage_allow_stop, it is shut down and started again.
 - name: Give each dataset its one storage ID
   pve.mobility.apply:
     wanted:
@@ -42,7 +44,7 @@
   pve.mobility.zfs_storage_info:
     storages: "{{ zfs_storage_standard }}"
     node_facts: "{{ zfs_storage_facts }}"
-    assume_created: "{{ zfs_storage_create_datasets and ansible_check_mode }}"
+    assume_created: "{{ zfs_storage_create_datasets | bool and zfs_storage_check_mode }}"
     recent: 0
   register: zfs_storage_elsewhere
 
@@ -56,23 +58,24 @@
   vars:
     zfs_storage_stopping: "{{ zfs_storage_elsewhere.by_guest | selectattr('stop') | map(attribute='name') | unique }}"
 
-- name: Copy the disks
+- name: Copy the disks, and delete their sources
   pve.mobility.move_disk:
-    guest: "{{ item.guest }}"
-    disk: "{{ item.disks }}"
-    storage: "{{ item.storage }}"
-    delete: "{{ item.delete }}"
-    allow_stop: "{{ item.stop }}"
-    accept: "{{ zfs_storage_accept | intersect(['zfs-snapshots-lost']) }}"
+    guest: "{{ zfs_storage_move.guest }}"
+    disk: "{{ zfs_storage_move.disks }}"
+    storage: "{{ zfs_storage_move.storage }}"
+    delete: "{{ zfs_storage_move.delete }}"
+    allow_stop: "{{ zfs_storage_move.stop }}"
+    accept: "{{ zfs_storage_accept_list | intersect(['zfs-snapshots-lost']) }}"
     timeout: "0"
   loop: "{{ zfs_storage_elsewhere.by_guest }}"
   loop_control:
-    label: "{{ item.guest }} {{ item.name }}"
+    loop_var: zfs_storage_move
+    label: "{{ zfs_storage_move.guest }} {{ zfs_storage_move.name }}"
   # With --check, the target may not be defined yet. The report lists these disks.
-  when: not ansible_check_mode
+  when: not zfs_storage_check_mode
 
 - name: Say that disks would move
   pve.mobility.role_output:
     text: "Disks of these guests would move: {{ zfs_storage_elsewhere.by_guest | map(attribute='guest') | unique | join(', ') }}"
   changed_when: true
-  when: ansible_check_mode and zfs_storage_elsewhere.by_guest | length > 0
+  when: zfs_storage_check_mode and zfs_storage_elsewhere.by_guest | length > 0

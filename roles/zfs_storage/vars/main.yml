@@ -9,3 +9,12 @@ zfs_storage_findings: "{{ zfs_storage_result.findings + (zfs_storage_result.unli
 # The nodes that --limit leaves out, with their hosts, and the hosts that the role may use.
 zfs_storage_outside: "{{ zfs_storage_inventory.outside_limit | default({}) }}"
 zfs_storage_usable: "{{ zfs_storage_inventory.usable | default([]) | reject('in', zfs_storage_outside.values()) }}"
+zfs_storage_facts: "{{ dict(zfs_storage_identities.results | map(attribute='node') | zip(zfs_storage_shell.results)) }}"
+
+# On the command line, a list is text with commas.
+zfs_storage_accept_list: "{{ zfs_storage_accept.replace(',', ' ').split() if zfs_storage_accept is string else zfs_storage_accept }}"
+# In check mode, datasets that would have been created are still missing.
+zfs_storage_accepted: "{{ zfs_storage_accept_list + (['dataset-missing'] if zfs_storage_check_mode and zfs_storage_found.commands else []) }}"
+
+# ansible_check_mode only knows --check, not the keyword check_mode.
+zfs_storage_check_mode: "{{ zfs_storage_chosen.check_mode | default(ansible_check_mode) }}"
