@@ -7,14 +7,13 @@ from __future__ import annotations
 
 from typing import Any
 
-from ansible.utils.display import Display
-
 from ..module_utils.common.errors import Invalid
 from ..module_utils.execution.drift.compare import verdict
 from ..module_utils.planning.drift.found import UNKNOWN, Item
 from ..plugin_utils.action import failed
 from ..plugin_utils.reports import drift as report
 from ..plugin_utils.terminal.drift import lines
+from ..plugin_utils.terminal.stream import print_line
 from ..plugin_utils.wanted import WantedAction, report_paths
 
 
@@ -33,7 +32,7 @@ class ActionModule(WantedAction):
             result["summary"] = f"The cluster could not be compared. {result['msg']}"
         elif not self._task.no_log:
             for text, colour in lines(result):
-                Display().display(text, color=colour)
+                print_line(text, colour)
         for path in paths:
             report.write(path, result, host)
         return result | {"report": paths}

@@ -48,15 +48,17 @@ from ..module_utils.work.report import SILENT, Report
 from ..module_utils.work.trace_file import with_trace_file
 from .background import BackgroundReport, start_job
 from .commands import with_run_arguments
-from .extra_vars import cut_message, uncut
+from .extra_vars import cut_message, role_variables, uncut
 from .internals import require_internals
 from .inventory_rehearsal import require_confined
 from .keepalive import keep_alive
 from .reports import lists as list_report
 from .reports import maintenance as work_report
 from .reports import page
+from .role_advice import RoleAdvice, without_plan
 from .stats import published
 from .terminal.printer import Terminal, interruptible
+from .terminal.stream import print_line
 
 MODULES = "ansible_collections.pve.mobility.plugins.modules"
 ROLES = Path(__file__).resolve().parents[2] / "roles"
@@ -139,7 +141,7 @@ class Action(ActionBase):
         with tracing(self._show_trace if Display().verbosity >= VERBOSITY else None) as self._trace:
             result = self._result()
         if "trace" in result and self._task.failed_when != [False]:
-            Display().display(f"Trace of the failure: {result['trace']}", color="yellow")
+            print_line(f"Trace of the failure: {result['trace']}", "yellow")
         return result
 
     def _result(self) -> dict[str, Any]:
@@ -165,6 +167,8 @@ class Action(ActionBase):
             result = bug_result(bug, Writes(mention_none=False))
         if self._warnings:
             result["warnings"] = [*result.get("warnings", ()), *self._warnings]
+        if self._role_advice is not None and not self._task.failed_when:
+            result = without_plan(result)
         result = self.with_commands(result)
         if self.playbook.parent == _PLAYBOOKS and not self._task.no_log:
             result |= published(self._vars["inventory_hostname"], self.name, result, check=self._task.check_mode)
@@ -184,8 +188,21 @@ class Action(ActionBase):
         Display().vvv(line, host=self._vars.get("inventory_hostname"))
 
     def with_commands(self, value: Any) -> Any:
-        """Return a text or a result whose playbook commands have the arguments of this run."""
+        """Return a text or a result whose advice works in this run, with its arguments and its role's variables."""
+        if self._role_advice is not None:
+            value = self._role_advice.reworded(value)
         return with_run_arguments(value, loader=self._loader, connection=self._connection_variables)
+
+    @cached_property
+    def _role_advice(self) -> RoleAdvice | None:
+        """None unless one of our roles has this task, in a play of the user. The tasks of a hook are the user's."""
+        if self._task._role is None or self.playbook.parent == _PLAYBOOKS:
+            return None
+        file = Path(self._task.get_path().rpartition(":")[0]).resolve()
+        if not file.is_relative_to(ROLES):
+            return None
+        role = file.relative_to(ROLES).parts[0]
+        return RoleAdvice(role, role_variables(ROLES)[role])
 
     def _connection_variables(self) -> dict[str, Any]:
         """Return the variables without which another command would work on another cluster, or as root."""

@@ -22,7 +22,6 @@ _OF_ACTIONS = (
     "_compute_environment_string",
     "_connection",
     "_execute_module",
-    "_find_needle",
     "_loader",
     "_low_level_execute_command",
     "_play_context",

@@ -40,7 +40,9 @@ class PlayNodes:
     has_other_batches: bool = False
 
 
-def read_play_nodes(action: InventoryAction, session: Session, main_hosts: Mapping[str, str], entered: Collection[str] | None = None) -> PlayNodes:
+def read_play_nodes(
+    action: InventoryAction, session: Session, main_hosts: Mapping[str, str], entered: Collection[str] | None = None
+) -> PlayNodes:
     """Compare the hosts of the task's play with the nodes of its cluster.
 
     :param main_hosts: by node, the host to which its tasks are delegated.

@@ -84,6 +84,10 @@ def _load(action: Action, role: str, path: str, loaded: set[str]) -> None:
             raise Invalid(f"The file of tasks {path} is not a list of tasks. Begin each task with '- '.")
         include = TaskInclude.load({"include_tasks": path}, block=task._parent, **context)
         load_list_of_blocks(tasks, task.get_play(), include.build_parent_block(), **context)
+    except RecursionError:
+        raise Invalid(
+            f"The file of tasks {path} imports itself. For the role's file of that name, use include_tasks."
+        ) from None
     except AnsibleError as problem:
         if isinstance(problem.__cause__, AnsibleUndefinedVariable):
             # It imports a file whose name is only known when it is due.

@@ -26,7 +26,7 @@ from .terminal import plan as plan_show
 from .terminal.printer import ask_for_yes
 from .versions_file import write_versions_file
 
-_AUTO = "To start without being asked, add -e auto=true (in the role: rolling_upgrade_auto)."
+_AUTO = "To start without being asked, add -e auto=true."
 _NOBODY = f"There is no terminal on which to confirm the plan. {_AUTO} --check only shows it."
 
 

@@ -15,13 +15,12 @@ from functools import partial
 from multiprocessing import parent_process
 from typing import Any
 
-from ansible.utils.display import Display
-
 from ...module_utils.api.connection import URL_VARIABLE, Connection, RootLogin, RootTicket, with_port
 from ...module_utils.api.errors import Conflict, Invalid, MobilityError, PermissionDenied
 from ...module_utils.execution.node.login import NodeLogin
 from ..action import Action
 from ..run_marks import is_first_time, read_note, write_note
+from ..terminal.stream import print_line
 from .advice import run_with, tunnel_advice, work_through
 from .choice import CONTROLLER, Said
 from .hosts import LOOPBACK, Hosts, resolve, short_name
@@ -77,7 +76,7 @@ class InventoryLogin:
         note = {"cluster": self._cluster_id, "nodes": self._nodes, "addresses": addresses, "certificates": certificates}
         write_note(self._key, note)
         if is_first_time(f"login {login.cluster_id}"):
-            Display().display(f"No API token is set: working on {login.cluster_name} as root@pam, through {host}.")
+            print_line(f"No API token is set: working on {login.cluster_name} as root@pam, through {host}.")
         return self._connection(addresses, login.ticket, self._advice(host, login))
 
     def _advice(self, host: str, login: NodeLogin) -> str:

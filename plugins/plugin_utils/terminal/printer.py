@@ -31,6 +31,7 @@ from ..run_marks import is_first_time
 from .columns import WIDTH, fit
 from .plan import drain_lines
 from .progress import line
+from .stream import is_stdout_json, print_line
 
 EVERY = 4.0
 """Seconds before and between the lines about a running move, as the person at the terminal counts them."""
@@ -74,7 +75,7 @@ class Terminal(Report):
 
     def say(self, text: str, colour: str | None = None) -> None:
         self.speaking = True
-        Display().display("\n".join(fit(self._complete(text), WIDTH)), color=colour)
+        print_line("\n".join(fit(self._complete(text), WIDTH)), colour)
         self.speaking = False
         if self.afterwards is not None:
             self.afterwards()
@@ -197,12 +198,13 @@ def sentence(rows: list[Mapping[str, Any]], off: Collection[int] = ()) -> str:
 
 def _say(text: str) -> None:
     """Write to the terminal directly. After an interrupt, Ansible no longer displays messages of its workers."""
+    stream = 2 if is_stdout_json() else 1
     try:
-        terminal = os.open(f"/proc/{os.getppid()}/fd/1", os.O_WRONLY | os.O_APPEND | os.O_NOCTTY)
+        terminal = os.open(f"/proc/{os.getppid()}/fd/{stream}", os.O_WRONLY | os.O_APPEND | os.O_NOCTTY)
         os.write(terminal, f" {text}\n".encode())
     except OSError as error:
         log_ignored(error)
-        Display().display(text)
+        print_line(text)
 
 
 def ask_for_yes(question: str) -> bool | None:
@@ -211,6 +213,9 @@ def ask_for_yes(question: str) -> bool | None:
     if "AWX_ISOLATED_DATA_DIR" in os.environ:
         return None
     prompt = f"\n{question} Type yes to start:" if question else ""
+    if prompt and is_stdout_json():
+        print_line(prompt)
+        prompt = ""
     try:
         answer = Display().prompt_until(prompt, seconds=None if question else 0)
     except AnsiblePromptNoninteractive:

@@ -6,6 +6,7 @@
     step: load
     node: "{{ drain_node_name }}"
     files: ["{{ drain_node_before_drain }}", "{{ drain_node_after_drain }}"]
+  register: drain_node_loaded
   when: drain_node_hook_names != []
 
 - name: Wait for migrations in progress
@@ -72,7 +73,7 @@
   always:
     - name: Run the hook after the drain, also if it has failed
       ansible.builtin.include_tasks: after_drain.yml
-      when: not ansible_check_mode
+      when: not drain_node_check_mode
 
 - name: Make sure that the node is empty
   ansible.builtin.assert:
@@ -83,4 +84,4 @@
     quiet: true
   when:
     - drain_node_require_empty | bool
-    - not ansible_check_mode
+    - not drain_node_check_mode

@@ -8,7 +8,7 @@
     - name: Run the hook for {{ drain_node_name }}
       ansible.builtin.include_tasks: own_tasks.yml
       vars:
-        pve_tasks: "{{ lookup('ansible.builtin.vars', 'drain_node_' ~ drain_node_hook) }}"
+        pve_tasks: "{{ drain_node_loaded.paths[drain_node_hook_files[drain_node_hook]] }}"
         pve_node: "{{ drain_node_name }}"
   rescue:
     - name: Name the guests

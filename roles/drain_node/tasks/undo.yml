@@ -6,6 +6,7 @@
     step: load
     node: "{{ drain_node_name }}"
     files: ["{{ drain_node_before_drain }}", "{{ drain_node_after_drain }}"]
+  register: drain_node_loaded
   when: drain_node_hook_names != []
 
 - name: Start or migrate the guests between the hooks
@@ -64,7 +65,7 @@
     - name: Run the hook after the drain, also if it has failed
       ansible.builtin.include_tasks: after_drain.yml
       vars: {drain_node_gives_up: "{{ drain_node_state == 'abandoned' and drain_node_result is not failed }}"}
-      when: not ansible_check_mode
+      when: not drain_node_check_mode
 
 - name: Make sure that all guests have returned
   ansible.builtin.assert:

@@ -20,5 +20,7 @@ drain_node_whole: "{{ drain_node_both | combine({'bwlimit': ''} if drain_node_bo
 drain_node_hook_files: {before_drain: "{{ drain_node_before_drain }}", after_drain: "{{ drain_node_after_drain }}"}
 drain_node_hook_names: "{{ drain_node_hook_files | dict2items | selectattr('value') | map(attribute='key') }}"
 # The user's own tasks do not run in check mode.
-drain_node_has_hooks: "{{ (drain_node_before_drain != '' or drain_node_after_drain != '') and not ansible_check_mode }}"
-drain_node_owes: "{{ drain_node_after_drain != '' and not ansible_check_mode }}"
+drain_node_has_hooks: "{{ (drain_node_before_drain != '' or drain_node_after_drain != '') and not drain_node_check_mode }}"
+drain_node_owes: "{{ drain_node_after_drain != '' and not drain_node_check_mode }}"
+# ansible_check_mode only knows --check, not the keyword check_mode.
+drain_node_check_mode: "{{ drain_node_chosen.check_mode | default(ansible_check_mode) }}"

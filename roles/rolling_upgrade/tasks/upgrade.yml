@@ -13,7 +13,8 @@
     given: "{{ rolling_upgrade_hosts }}"
   register: rolling_upgrade_inventory
 
-- name: Check the variables and hooks, choose the nodes, and look for an unfinished upgrade
+# It also finds the hooks, and the nodes that the play is for.
+- name: Check the variables, and look for an unfinished upgrade
   pve.mobility.upgrade_step: {step: look}
   register: rolling_upgrade_run
 

@@ -48,7 +48,8 @@
       loop_control: *each_node
       when: "'install' in rolling_upgrade_run.hooks"
 
-    - name: Wait for the installation, and find out whether a reboot is needed
+    # It also finds out whether the node needs a reboot.
+    - name: Wait for the installation
       pve.mobility.upgrade_step: {step: finish_installation, node: "{{ rolling_upgrade_node }}"}
       delegate_to: "{{ rolling_upgrade_host }}"
       loop: "{{ rolling_upgrade_round.steps }}"

@@ -11,9 +11,9 @@ RENAMED = {
 from ansible.module_utils.common.arg_spec import ModuleArgumentSpecValidator, ValidationResult as Result
 Result._no_log_values = property(lambda self: self.renamed, lambda self, value: None)
 """,
-    "ActionBase has no _find_needle": """
+    "ActionBase has no _remote_expand_user": """
 from ansible.plugins.action import ActionBase
-del ActionBase._find_needle
+del ActionBase._remote_expand_user
 """,
     "Task has no _ds": """
 from ansible.playbook.task import Task

@@ -43,7 +43,7 @@ def test_a_cancelled_upgrade_is_finished_by_a_new_job(tmp_path):
         assert "auto=true" in refusal["res"]["msg"]
         assert lab.writes() == []
 
-        first = job(lab, tmp_path / "first", "Take the next steps of the nodes", auto=True, pinned="stop", nodes="PVE1")
+        first = job(lab, tmp_path / "first", "Wait for the installation", auto=True, pinned="stop", nodes="PVE1")
         assert first.status == "canceled"
         assert guests(lab)[120]["status"] != "running"
 

@@ -76,19 +76,12 @@ def test_durations(seconds: float, text: str) -> None:
     assert quantity.format_duration(seconds) == text
 
 
-class Screen:
-    lines: list[str]
-
-    def display(self, text: str, color: str | None = None) -> None:
-        self.lines.append(text.strip())
-
-
 @pytest.fixture
 def lines(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     """What is printed."""
-    Screen.lines = []
-    monkeypatch.setattr(terminal, "Display", Screen)
-    return Screen.lines
+    printed: list[str] = []
+    monkeypatch.setattr(terminal, "print_line", lambda text, _colour=None: printed.append(text.strip()))
+    return printed
 
 
 def test_a_short_move_has_one_line(lines: list[str]) -> None:

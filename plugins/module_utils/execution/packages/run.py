@@ -272,7 +272,7 @@ class NodePackages:
         if goal and is_older_version(version, goal):
             remedy = "Set goal to a version that its package sources have."
             if version.startswith("8.") and not goal.startswith("8"):
-                remedy = "To upgrade it to Proxmox VE 9, set major: true (in the role, rolling_upgrade_major: true)."
+                remedy = "To upgrade it to Proxmox VE 9, set major: true."
             raise Blocked(f"{self.request.node} can only be upgraded to {version}, not to {goal}. {remedy}")
 
     # ------------------------------------------------ installing

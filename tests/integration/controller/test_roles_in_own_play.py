@@ -1,0 +1,182 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Roles in a user's play: which nodes they take, whose hooks they run, and what they print."""
+
+import json
+import re
+
+import pytest
+
+from tests.helpers.harness import HUNG, controller, running_lab
+from tests.helpers.ready import run
+from tests.integration.api.site import Site, ok
+
+CLUSTER = {
+    "node_defaults": {"release": "9.1", "upgrade": "9.2", "boot": "20s"},
+    "nodes": ["pve1", "pve2", "pve3"],
+    "storages": {name: {"type": "zfspool", "pool": name} for name in ("tank", "spare")},
+    "guests": {100: {"node": "pve1", "memory": "1G", "disk": "tank:1G", "serial0": "/dev/ttyS0"}},
+}
+UPGRADE = {"role": "pve.mobility.rolling_upgrade", "rolling_upgrade_auto": True, "rolling_upgrade_pinned": "stop"}
+DRAIN = {"role": "pve.mobility.drain_node", "drain_node_name": "pve1"}
+NOT_PVE3 = {"when": "inventory_hostname != 'pve3'"}
+OBJECTS = [{"fail": {"msg": "{{ 'own hook' | upper }}"}}]
+JSON_CALLBACK = """
+from ansible.plugins.callback import CallbackBase
+class CallbackModule(CallbackBase):
+    CALLBACK_VERSION, CALLBACK_TYPE, CALLBACK_NAME = 2.0, "stdout", "json"
+    def v2_playbook_on_stats(self, stats):
+        self._display.display("{}")
+"""
+
+
+@pytest.fixture
+def site(tmp_path):
+    with running_lab(CLUSTER, speed=60.0) as lab:
+        yield Site(lab, tmp_path)
+
+
+def play(site, role, *words, **keywords):
+    content = {"hosts": "localhost", "gather_facts": False, "roles": [role] if role else []} | keywords
+    return site.run(site.write("play.yml", [content]), *words, environment={"XDG_STATE_HOME": str(site.folder)})
+
+
+@pytest.mark.parametrize(
+    ("of_role", "of_play", "words", "planned", "note"),
+    [
+        pytest.param(NOT_PVE3, {}, "", "12", "not upgraded: pve3", marks=pytest.mark.always),
+        ({}, {"hosts": "pve_nodes:!pve3"}, "", "12", "not upgraded: pve3"),
+        (NOT_PVE3, {"serial": [1, 2]}, "", "12", "not upgraded: pve3"),
+        (NOT_PVE3, {}, "--limit pve2,pve3", "2", "not upgraded: pve1, pve3"),
+        (NOT_PVE3 | {"rolling_upgrade_nodes": ["pve3"]}, {}, "", "3", "of 1 node"),
+        ({"run_once": True}, {}, "", "123", "too: pve2, pve3"),
+        ({"run_once": True}, {}, "--limit pve2,pve3", "23", "not upgraded: pve1"),
+        ({"when": "inventory_hostname == 'pve2'"}, {}, "", "123", "too: pve1, pve3"),
+        ({}, {"strategy": "free", "serial": 1}, "--limit pve2", "2", "of 1 node"),
+    ],
+)
+def test_which_nodes_an_upgrade_plans(site, of_role, of_play, words, planned, note):
+    said = ok(play(site, UPGRADE | of_role, "--check", *words.split(), **{"hosts": "pve_nodes"} | of_play))
+    assert "".join(sorted(re.findall(r"^ +\d\. pve(\d) ", said, re.M))) == planned, said
+    assert note in " ".join(said.split())
+
+
+@pytest.mark.parametrize(
+    ("of_role", "of_play"), [({}, {"strategy": "free"}), ({"rolling_upgrade_nodes": ["{{ inventory_hostname }}"]}, {})]
+)
+def test_hosts_never_run_one_upgrade_side_by_side(site, of_role, of_play):
+    said = play(site, UPGRADE | of_role, hosts="pve_nodes", **of_play)
+    assert len(re.findall(r"fatal: .*side by side", said.text)) == 3, said.text
+    assert site.lab.writes() == []
+
+
+@pytest.mark.parametrize("order", ["reverse_inventory", "reverse_sorted"])
+def test_a_failure_stops_the_batches_that_follow_in_the_order_of_the_play(site, order):
+    site.hosts["pve3"]["rolling_upgrade_max_nodes"] = "no number"
+    block = {"block": [{"include_role": {"name": UPGRADE["role"]}}], "rescue": [{"debug": {}}]}
+    said = ok(play(site, None, "--check", hosts="pve_nodes", serial=1, order=order, tasks=[block]))
+    assert len(re.findall(r"fatal: .*has failed in an earlier batch", said)) == 2, said
+
+
+@pytest.mark.long
+def test_a_resumed_run_reports_the_reboot_of_a_node_that_has_not_entered_the_role(site):
+    role = UPGRADE | {"rolling_upgrade_nodes": ["pve2"], "when": "inventory_hostname == 'pve1'"}
+    role["rolling_upgrade_restart"] = "restart.yml"
+    site.write("restart.yml", OBJECTS)
+    assert "OWN HOOK" in play(site, role, hosts="pve_nodes")
+    site.write("restart.yml", [{"include_tasks": "restart.yml"}])
+    check = {"assert": {"that": "rolling_upgrade_result is changed"}, "when": role["when"]}
+    ok(play(site, role, hosts="pve_nodes", post_tasks=[check]))
+    assert site.lab.api("/nodes/pve2/version")["release"] == "9.2"
+
+
+@pytest.mark.long
+def test_no_reboot_follows_an_ignored_failure_of_the_check_before_it(site):
+    timeout = "{{ 'soon' if broken | default(false) and rolling_upgrade_step is undefined else omit }}"
+    site.write("break.yml", [{"set_fact": {"broken": True}}])
+    role = UPGRADE | {"rolling_upgrade_nodes": ["pve2"], "rolling_upgrade_before": "break.yml"}
+    said = play(site, role, ignore_errors=True, module_defaults={"pve.mobility.upgrade_step": {"api_timeout": timeout}})
+    assert "installs its updates" in said
+    assert "reboots into" not in said
+    assert "An earlier task of the role has failed" in said
+
+
+@pytest.mark.parametrize(
+    ("variable", "name"),
+    [
+        pytest.param("rolling_upgrade_before", "upgrade_round.yml", marks=pytest.mark.always),
+        ("rolling_upgrade_install", "install.yml"),
+        ("rolling_upgrade_find_needs", "find_needs.yml"),
+        ("drain_node_before_drain", "tasks/drain.yml"),
+    ],
+)
+def test_a_hook_with_the_name_of_a_file_of_the_role_runs(site, variable, name):
+    (site.folder / "tasks").mkdir()
+    site.write("objects.yml", OBJECTS)
+    site.write(name, [{"import_tasks": "objects.yml"}])
+    role = DRAIN if variable.startswith("drain") else UPGRADE
+    said = play(site, role | {variable: name}, vars={"drain_node_pinned": "stop", "rolling_upgrade_nodes": ["pve2"]})
+    assert said.code and "OWN HOOK" in said, said.text
+
+
+def test_a_file_that_the_user_has_not_named_is_no_hook(site):
+    site.write("find_needs.yml", OBJECTS)
+    site.write("install.yml", {"not": "tasks"})
+    included = {"include_role": {"name": UPGRADE["role"]}, "vars": {"rolling_upgrade_nodes": ["pve2"]}}
+    ok(play(site, UPGRADE, "--check", tasks=[included]))
+
+
+@pytest.mark.parametrize(
+    ("hook", "words"), [("undo.yml", "does not exist"), ("mine.yml", "Rename"), ("self.yml", "imports itself")]
+)
+def test_no_file_of_the_role_runs_in_place_of_the_users(site, hook, words):
+    site.write("mine.yml", [{"include_tasks": "owe.yml"}])
+    site.write("self.yml", [{"import_tasks": "self.yml"}])
+    site.write("owe.yml", OBJECTS)
+    said = play(site, DRAIN | {"drain_node_pinned": "stop", "drain_node_after_drain": hook})
+    assert said.code and words in said, said.text
+    assert site.lab.writes() == []
+
+
+@pytest.mark.parametrize("role", [DRAIN, {"role": UPGRADE["role"]}])
+def test_the_advice_of_a_refusal_works_as_printed(site, role):
+    said = play(site, role, "--check")
+    refusal = json.loads(re.search(r"FAILED! => (.*)", said.text)[1])
+    assert refusal["failure"]["kind"] == "blocked"
+    assert "plan" not in refusal["failure"]
+    ok(play(site, role, "--check", "-e", re.search(r"\w*pinned=auto", refusal["msg"])[0]))
+
+
+@pytest.mark.parametrize(
+    ("role", "variables"),
+    [
+        (
+            "zfs_storage",
+            {"standard": {"new": {"pool": "tank/{{ item }}"}}, "create_datasets": True, "accept": "storage-twice"},
+        ),
+        ("migration_network", {"network": "10.0.0.0/24", "fail_on": "never", "accept": "network-mtu"}),
+        ("rolling_upgrade", {"nodes": ["{{ item }}"]}),
+        ("drain_node", {"name": "pve1", "pinned": "stop", "before_drain": "objects.yml"}),
+        ("drain_storage", {"storage": "tank", "targets": ["spare"], "allow_stop": True}),
+        ("replication", {"rules": [{"guests": [100], "replicas": ["pve1", "pve2"]}]}),
+        ("api_access", {"features": ["audit"], "secret_file": "secret"}),
+    ],
+)
+def test_a_role_in_a_loop_with_the_keyword_check_mode_prints_lines_and_changes_nothing(site, role, variables):
+    site.write("objects.yml", OBJECTS)
+    variables = {f"{role}_{name}": value for name, value in variables.items()}
+    task = {"include_role": {"name": f"pve.mobility.{role}"}, "loop": ["pve2"], "vars": variables}
+    said = ok(play(site, None, tasks=[task], check_mode=True))
+    assert "already in use" not in said
+    assert '"msg": [' not in said
+    assert site.lab.writes() == []
+
+
+def test_standard_output_stays_json(site):
+    (site.folder / "callback_plugins").mkdir()
+    (site.folder / "callback_plugins/json.py").write_text(JSON_CALLBACK)
+    file = site.write("play.yml", [{"hosts": "localhost", "gather_facts": False, "roles": [DRAIN]}])
+    environment = controller(site.lab) | {"ANSIBLE_STDOUT_CALLBACK": "json"}
+    done = run(["ansible-playbook", file, "-e", "drain_node_pinned=stop"], site.folder, environment, HUNG)
+    assert json.loads(done.stdout) == {}
+    assert "Draining pve1" in done.stderr
