@@ -15,6 +15,7 @@ argument_specs:
         C(become). Run the play on the nodes, list them in the group C(pve_nodes), or name one in C(pve_api_host).
       - To use an API token instead, set it in the environment, in variables such as C(pve_api_token_id), or in C(module_defaults)
         for the group C(pve.mobility.api). See R(Privileges, ansible_collections.pve.mobility.docsite.privileges).
+      - For short output without the skipped tasks, use the callback P(pve.mobility.changes#callback).
     examples: |
       - name: Use a dedicated network for migrations
         hosts: localhost

@@ -18,6 +18,7 @@ argument_specs:
       - Packages are installed over SSH as root, so the nodes must be in the inventory, even with a token.
       - A node that was upgraded is changed, and notifies its handlers. Each host gets C(rolling_upgrade_result), with C(node),
         C(upgraded), C(rebooted), C(before) and C(after) for itself, and C(nodes), C(remaining) and C(summary) for its batch.
+      - For short output without the skipped tasks, use the callback P(pve.mobility.changes#callback).
     examples: |
       - name: Upgrade one node after the other
         hosts: pve_nodes
@@ -51,7 +52,8 @@ argument_specs:
       rolling_upgrade_nodes:
         description:
           - The only nodes to upgrade; empty for all that are online and need it.
-          - If it is empty, and C(serial) or C(--limit) leaves out nodes of the play, only those of the batch are upgraded.
+          - If it is empty, a play for nodes upgrades those that enter the role. A single one stands for its cluster, unless C(serial) or
+            C(--limit) leaves out another. See R(the rules, ansible_collections.pve.mobility.docsite.rolling_upgrade.own_play).
         type: list
         elements: str
         default: []
