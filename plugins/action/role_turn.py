@@ -43,10 +43,12 @@ class ActionModule(InventoryAction):
             if step == "choose":
                 return self._choose(role)
             entry = read_entry(self, role, self._host)
+            leader = entry.leader or self._host
             if step == "finish":
                 claim(f"finished {entry.call} {self._host}", "yes")
-                return {"changed": False}
-            return {"changed": False, "variables": self._results_of_leader(role, entry)}
+            elif leader != self._host and read_mark(f"finished {entry.call} {leader}") is None:
+                raise Blocked(f"The role {role} runs once for the cluster, and has failed on {leader}; see above.")
+            return {"changed": False, "variables": self._results_of_leader(role, leader)}
         except OSError as problem:
             raise Invalid(f"The temporary folder of Ansible cannot be written ({problem}). Make room there.") from None
 
@@ -82,16 +84,10 @@ class ActionModule(InventoryAction):
             return claim(json.dumps([self._task._uuid, batch, cluster, values], default=str), self._host)
         return self._host
 
-    def _results_of_leader(self, role: str, entry: RoleEntry) -> dict[str, Any]:
-        """Return what the role has registered on the host that has done its work.
-
-        :raises Blocked: that work has failed, so this host must not go on either.
-        """
-        leader = entry.leader or self._host
+    def _results_of_leader(self, role: str, leader: str) -> dict[str, Any]:
+        """Return what the role has registered on the host that has done its work."""
         if leader == self._host:
             return {}
-        if read_mark(f"finished {entry.call} {leader}") is None:
-            raise Blocked(f"The role {role} runs once for the cluster, and has failed on {leader}; see above.")
         # hostvars would also have the user's inventory variables whose names begin like those of the role.
         known = self._task.get_variable_manager()._nonpersistent_fact_cache.get(leader, {})
         own = {*role_variables(ROLES)[role], f"{role}_chosen"}

@@ -28,8 +28,8 @@ options:
   step:
     description:
       - V(choose) finds the host that does the work.
-      - V(finish) notes that the work of this host has succeeded.
-      - V(follow) returns the results of that host, or fails.
+      - V(finish) notes that the work of this host has succeeded, and returns the results of the chosen host.
+      - V(follow) returns them too, but fails if that host has failed.
     type: str
     choices: [choose, finish, follow]
     required: true
@@ -83,7 +83,7 @@ check_mode:
   version_added: 1.9.0
 variables:
   description: What the role has registered on the host that has done the work. Empty on that host.
-  returned: success, with O(step=follow)
+  returned: success, with O(step=finish) or O(step=follow)
   type: dict
   sample: {replication_result: {changed: false}}
 failure:

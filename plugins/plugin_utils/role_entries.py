@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import os
 from dataclasses import dataclass
+from typing import Any
 
 from ansible.module_utils.parsing.convert_bool import boolean
 
@@ -70,7 +71,7 @@ def is_in_lockstep(action: Action) -> bool:
 
 def is_run_once(action: Action) -> bool:
     """Return whether the task has ``run_once``, or anything that has included it."""
-    part = action._task
+    part: Any = action._task
     while part is not None:
         if boolean(action._templar.template(part.run_once), strict=False):
             return True

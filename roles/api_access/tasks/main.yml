@@ -7,9 +7,9 @@
 
 - name: Manage the account and its token
   ansible.builtin.include_tasks: manage.yml
-  when: api_access_chosen.leads
+  when: api_access_chosen.leads | default(false)
 
 - name: Share the results with the other hosts
   ansible.builtin.include_tasks: ../../../playbooks/tasks/share_results.yml
   vars: {pve_role: api_access}
-  when: not api_access_chosen.alone
+  when: not api_access_chosen.alone | default(true)

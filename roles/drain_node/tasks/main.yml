@@ -7,9 +7,9 @@
 
 - name: Take the node out of service
   ansible.builtin.include_tasks: drain.yml
-  when: drain_node_chosen.leads
+  when: drain_node_chosen.leads | default(false)
 
 - name: Share the results with the other hosts
   ansible.builtin.include_tasks: ../../../playbooks/tasks/share_results.yml
   vars: {pve_role: drain_node}
-  when: not drain_node_chosen.alone
+  when: not drain_node_chosen.alone | default(true)

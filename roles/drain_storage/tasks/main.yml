@@ -7,9 +7,9 @@
 
 - name: Move the disks off the storage
   ansible.builtin.include_tasks: empty.yml
-  when: drain_storage_chosen.leads
+  when: drain_storage_chosen.leads | default(false)
 
 - name: Share the results with the other hosts
   ansible.builtin.include_tasks: ../../../playbooks/tasks/share_results.yml
   vars: {pve_role: drain_storage}
-  when: not drain_storage_chosen.alone
+  when: not drain_storage_chosen.alone | default(true)

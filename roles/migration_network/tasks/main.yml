@@ -6,7 +6,7 @@
   register: migration_network_chosen
 
 - name: Check and set the migration network
-  when: migration_network_chosen.leads
+  when: migration_network_chosen.leads | default(false)
   block:
     - name: Read the networks of the nodes
       ansible.builtin.include_tasks: read.yml
@@ -26,4 +26,4 @@
 - name: Share the results with the other hosts
   ansible.builtin.include_tasks: ../../../playbooks/tasks/share_results.yml
   vars: {pve_role: migration_network}
-  when: not migration_network_chosen.alone
+  when: not migration_network_chosen.alone | default(true)

@@ -7,9 +7,9 @@
 
 - name: Apply the replication policy
   ansible.builtin.include_tasks: apply.yml
-  when: replication_chosen.leads
+  when: replication_chosen.leads | default(false)
 
 - name: Share the results with the other hosts
   ansible.builtin.include_tasks: ../../../playbooks/tasks/share_results.yml
   vars: {pve_role: replication}
-  when: not replication_chosen.alone
+  when: not replication_chosen.alone | default(true)

@@ -9,12 +9,13 @@
 
 - name: Check, plan and upgrade the cluster
   ansible.builtin.include_tasks: upgrade.yml
-  when: rolling_upgrade_chosen.leads
+  when: rolling_upgrade_chosen.leads | default(false)
 
 - name: Share the results with the other hosts
   ansible.builtin.include_tasks: ../../../playbooks/tasks/share_results.yml
   vars: {pve_role: rolling_upgrade}
-  when: not rolling_upgrade_chosen.alone
+  when: not rolling_upgrade_chosen.alone | default(true)
 
 - name: Tell each host whether it was upgraded
   ansible.builtin.include_tasks: upgrade_result.yml
+  when: rolling_upgrade_chosen is not skipped

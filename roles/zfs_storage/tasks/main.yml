@@ -6,7 +6,7 @@
   register: zfs_storage_chosen
 
 - name: Bring the ZFS storages to the standard
-  when: zfs_storage_chosen.leads
+  when: zfs_storage_chosen.leads | default(false)
   block:
     - name: Read the nodes, and compare them with the standard
       ansible.builtin.include_tasks: compare.yml
@@ -36,4 +36,4 @@
 - name: Share the results with the other hosts
   ansible.builtin.include_tasks: ../../../playbooks/tasks/share_results.yml
   vars: {pve_role: zfs_storage}
-  when: not zfs_storage_chosen.alone
+  when: not zfs_storage_chosen.alone | default(true)

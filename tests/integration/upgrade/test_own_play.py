@@ -123,7 +123,7 @@ def test_a_play_that_is_killed_in_its_second_batch_is_finished_there(tmp_path):
 @pytest.mark.long
 def test_no_batch_follows_a_failure_that_the_play_rescues(tmp_path):
     role = {"include_role": {"name": "pve.mobility.rolling_upgrade"}, "vars": {"rolling_upgrade_auto": True}}
-    rescue = {"debug": {"msg": "{{ inventory_hostname }} rescued"}}
+    rescue = {"debug": {"msg": "{{ rolling_upgrade_cluster.name }}: {{ inventory_hostname }} rescued"}}
     with site_in(tmp_path, guests={101: CLUSTER["guests"][101] | {"lock": "migrate"}}) as site:
         said = ok(run(site, serial=[2, 1], post_tasks=[], tasks=[{"block": [role], "rescue": [rescue]}]))
         assert sorted(re.findall(r'(pve\d) rescued"', said)) == NODES
