@@ -14,7 +14,7 @@ from pve_lab.guests.locks import PATIENCE, migration_lock
 from pve_lab.guests.migrate.worker import Steps
 from pve_lab.guests.replication.jobs import Job, jobs
 from pve_lab.guests.replication.run import Run
-from pve_lab.guests.replication.status import local_jobs, next_sync, reclaim, state_of
+from pve_lab.guests.replication.status import local_jobs, next_sync, purge_old_states, reclaim, state_of
 from pve_lab.pve.tasks import Signal, Task
 from pve_lab.sim.engine import Sim
 
@@ -48,6 +48,9 @@ class Replication:
         """One pass over all jobs finds the nodes that have something to do."""
         cluster = self._cluster
         now = round(cluster.engine.now)
+        for node in cluster.nodes.values():
+            if node.replication_state and node.up and node.name not in self._busy:
+                purge_old_states(cluster, node)
         due: dict[str, bool] = defaultdict(bool)
         for job in jobs(cluster).values():
             entry = cluster.guest(job.guest)

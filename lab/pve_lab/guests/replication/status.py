@@ -50,6 +50,12 @@ def reclaim(cluster: Cluster, node: Node) -> None:
         switch_target(cluster, node, vmid, node.name, str(source))
 
 
+def purge_old_states(cluster: Cluster, node: Node) -> None:
+    """Each round of the scheduler begins by dropping the state of the jobs that are gone, or whose guest is."""
+    for name in node.replication_state.keys() - {job.id for job in of_node(cluster, node.name)}:
+        del node.replication_state[name]
+
+
 def local_jobs(cluster: Cluster, node: Node, disabled: bool = True) -> list[Job]:
     """The jobs that this node is in charge of."""
     found = []

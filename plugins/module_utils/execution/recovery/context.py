@@ -92,6 +92,11 @@ class Recovery(Report):
     def node(self) -> str:
         return self.request.node
 
+    @property
+    def has_quorum(self) -> bool:
+        """Whether the cluster had a quorum, or this run has given it one."""
+        return self.state.quorate is not False or self.result.needs_proof
+
     def say(self, text: str, colour: str | None = None) -> None:
         self.report.say(text, colour)
 

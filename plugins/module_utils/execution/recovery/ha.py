@@ -13,10 +13,15 @@ from ...api.task_list import (
     STARTS,
     guest_history,
 )
+from ...common.grouped import group_by_key
 from ...common.quantity import format_duration, format_short_list
 from ...model.cluster.resources import Guest
-from ...model.ha.manager import RECOVERING
+from ...model.ha.ha_config import allowed_nodes
+from ...model.ha.manager import RECOVERING, Service
+from ...model.ha.timing import HA_NOTICES_S
 from ...model.records.record import FROM_HA
+from ...model.records.recovery import unsaved_copies
+from ...model.state import ClusterState
 from ...planning.loans.loan import taken_from_ha
 from ...planning.recovery.misplaced import Misplaced
 from ..locate import read_resources
@@ -28,6 +33,7 @@ RECOVERY_S = 600.0
 LET_GO_S = 420.0
 """Seconds to wait for HA to let go of guests. A start that cannot be cancelled waits 300 s for a missing disk."""
 POLL = 3.0
+_LEFT_ALONE = ("freeze", "error")
 
 
 def services_not_started(run: Recovery) -> set[str]:
@@ -41,26 +47,64 @@ def services_not_started(run: Recovery) -> set[str]:
     return {str(row["sid"]) for row in rows if row.get("type") == "service" and row.get("state") != "started"}
 
 
+def will_recover(state: ClusterState, guest: Guest) -> bool:
+    """Return whether HA is going to take a guest from its dead node, as far as its state and its node rules tell."""
+    resource = state.ha_resource(guest.sid)
+    if state.ha is None or state.ha.disarm_mode or resource is None or resource.state not in ("started", "stopped"):
+        return False
+    service = state.ha.services.get(guest.sid)
+    if service is None or service.state in _LEFT_ALONE:
+        return False
+    if service.state == "stopped" and state.ha.node_state(guest.node) == "maintenance":
+        return False
+    nodes = [node.name for node in state.nodes if node.name not in state.offline and not node.maintenance]
+    return bool(allowed_nodes(state.rules_of(guest.sid), nodes))
+
+
 def await_recovery(run: Recovery, guests: Sequence[Guest]) -> None:
     """Wait until HA has taken these guests from the dead node, as far as it is going to."""
     waiting = list(guests)
+    searching_since: dict[str, float] = {}
+
+    def is_finished(service: Service | None) -> bool:
+        if service is None or service.state in _LEFT_ALONE:
+            return True
+        if service.state == "recovery":
+            # A service only stays in this state if HA finds no node for it.
+            now = run.session.clock.monotonic()
+            return now - searching_since.setdefault(service.sid, now) > HA_NOTICES_S
+        return service.node != run.node and service.state not in RECOVERING
 
     def done() -> bool:
         """Drop the guests that HA is finished with; return whether none is left or the node is back."""
         services = read.ha_manager(run.session).services
-        for guest in list(waiting):
-            service = services.get(guest.sid)
-            left = service is None or (service.node != run.node and service.state not in RECOVERING)
-            if left or (service and service.state in ("freeze", "error")):
-                waiting.remove(guest)
+        waiting[:] = [guest for guest in waiting if not is_finished(services.get(guest.sid))]
         return not waiting or run.is_back()
 
     if not run.wait(done, RECOVERY_S, POLL, lambda: f"HA to recover {_labels(waiting)}"):
         for guest in waiting:
             run.result.of(guest).fail(
-                f"HA has not taken it from {run.node} within {format_duration(RECOVERY_S)}, and may choose a node"
-                " without its disks: see ha-manager status, and run this again"
+                f"HA has not taken it from {run.node} within {format_duration(RECOVERY_S)}: keep {run.node} off, see"
+                " ha-manager status, and run this again"
             )
+
+
+def report_places(run: Recovery) -> None:
+    """Add to the result where HA has put its guests, and which of them it has left on the dead node."""
+    result = run.result
+    for row in result.guests.values():
+        guest = run.state.guest(row.vmid)
+        if row.state != "ha" or guest is None:
+            continue
+        if guest.node != run.node:
+            row.target = guest.node
+        elif run.node in run.state.offline and not (run.check and will_recover(run.state, guest)):
+            row.notes.append(f"HA does not recover it now, so it stays on {run.node}: see ha-manager status")
+    earlier = {copy.vmid for copy in unsaved_copies(run.record)} - result.guests.keys() - run.record.homes.keys()
+    guests = filter(None, map(run.state.guest, sorted(earlier)))
+    moved = [guest for guest in guests if guest.managed and guest.node not in run.state.offline]
+    for node, there in group_by_key((guest.node, guest) for guest in moved).items():
+        result.notes.append(f"HA has {_labels(there)} on {node}.")
 
 
 def take_from_ha(run: Recovery, misplaced: Sequence[Misplaced]) -> list[Misplaced]:

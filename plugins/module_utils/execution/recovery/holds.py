@@ -6,17 +6,14 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from dataclasses import replace
-from functools import cache, partial
+from functools import cache
 
-from ...api import read
-from ...api.errors import ApiError, Lost, TaskFailed
-from ...common.ignoring import ignoring
+from ...api.errors import Lost, TaskFailed
 from ...common.quantity import format_count, format_short_list
 from ...model.cluster.resources import Guest
 from ...model.records.record import HELD, RecordedGuest
 from ...model.records.recovery import awaited_jobs, holding_recovery_node, unsaved_copies, with_holder
 from ...model.replication.jobs import ReplicationJob
-from ...model.verdicts.replica import judge_replica
 from ...planning.loans.loan import held_jobs, loans_of_kind
 from ...planning.recovery.plan import Rescue
 from ...planning.replication.replica_set import JobChange, effective_jobs
@@ -48,7 +45,7 @@ def holds_for(run: Recovery, rescue: Rescue) -> list[Hold]:
         needed = (rescue.target, *rescue.newer_on)
         jobs += [replace(job, source=rescue.guest.node) for job in all_jobs if job.removing and job.target in needed]
     if rescue.state == "ha":
-        # With several replicas, it is not known yet which job that will be.
+        # With several replicas, the run waits for HA's choice.
         return [(job, run.node) for job in jobs if len(jobs) == 1]
     if rescue.state != "planned":
         return []
@@ -61,24 +58,6 @@ def holds_for(run: Recovery, rescue: Rescue) -> list[Hold]:
     return newer + [
         (job, run.node) for job in jobs if job.target in (rescue.target, run.node) or job.id in reversed_ids
     ]
-
-
-def holds_for_others(run: Recovery) -> list[Hold]:
-    """Return the jobs to disable for guests that HA or an operator has taken from the dead node.
-
-    What that node has of these guests is not a replica.
-    """
-    state = run.state
-    if not state.quorate:
-        return []
-    found: list[Hold] = []
-    guests = (state.guest(job.guest) for job in state.replication_jobs if run.node in (job.source, job.target))
-    for node in sorted({guest.node for guest in guests if guest} - state.offline - {run.node}):
-        with ignoring(ApiError):
-            jobs = run.session.retry(partial(read.replication_on, run.session, node))
-            replicas = (judge_replica(state, job) for job in jobs if job.target == run.node and not job.removing)
-            found += [(replica.job, run.node) for replica in replicas if not replica.presumed]
-    return found
 
 
 def hold_jobs(run: Recovery, holds: Collection[Hold]) -> None:

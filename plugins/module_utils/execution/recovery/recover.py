@@ -37,9 +37,10 @@ from .clones import unused_clones
 from .context import Recovery, read_state
 from .details import with_details
 from .finder import DiskFinder
-from .ha import await_recovery, give_back_to_ha
+from .ha import await_recovery, give_back_to_ha, report_places, will_recover
 from .live_moves import with_live_moves
 from .misplaced import guests_ha_may_misplace, move_back_to_dead_node
+from .other_holds import holds_for_others, holds_for_stranded
 from .parked import find_parked, owed_by_upgrade, plan_without_ha, take_parked
 from .proof import require_fit_to_fence, require_off, require_quorum
 from .receivers import WaitingReceivers
@@ -70,7 +71,7 @@ def recover(run: Recovery) -> None:
     run.parked = find_parked(run, owed) if dead else {}
     items = _decide_starts(run, run.read_configs(run.state.guests_on(node) if dead else ()), {*owed, *run.parked})
     _fill_in_guest_names(run, [item.guest for item in items])
-    taken_by_ha = dead and len(items) < len(run.state.guests_on(node))
+    has_ha_guests = any(map(run.state.managed, run.state.guests_on(node)))
     if dead:
         misplaced = misplaced_from_dead_node(run)
     else:
@@ -81,16 +82,13 @@ def recover(run: Recovery) -> None:
     if run.request.fencing == "planned":
         return
     if dead:
-        left_to_ha = [rescue.item for rescue in rescues if rescue.state == "ha"]
-        risky = guests_ha_may_misplace(run, DiskFinder(run), left_to_ha) if ha_works else []
-        if run.check:
-            for guest in risky:
-                result.of(guest).notes.append(
-                    "HA may choose a node without its disks; the run waits, and corrects that"
-                )
-        elif risky or taken_by_ha:
-            rescues += _rescue_after_ha(run, risky, {one.guest.vmid for one in misplaced})
-        holds.hold_jobs(run, holds.holds_for_others(run))
+        if run.check and ha_works:
+            _foretell_misplaced(run, [rescue.item for rescue in rescues if rescue.state == "ha"])
+        elif not run.check and has_ha_guests:
+            awaited = _guests_to_await(run) if ha_works else []
+            rescues += _rescue_after_ha(run, awaited, {one.guest.vmid for one in misplaced})
+        holds.hold_jobs(run, [*holds_for_others(run), *holds_for_stranded(run)])
+        report_places(run)
     else:
         _report_duplicate_guests(run)
     hold_ha_still(run)
@@ -141,9 +139,23 @@ def _recover_while_online(run: Recovery) -> None:
             row.fail(row.problem)
 
 
-def _rescue_after_ha(run: Recovery, risky: Sequence[Guest], judged: Collection[int]) -> list[Rescue]:
+def _foretell_misplaced(run: Recovery, left_to_ha: Sequence[Casualty]) -> None:
+    for guest in guests_ha_may_misplace(run, DiskFinder(run), left_to_ha):
+        run.result.of(guest).notes.append("HA may choose a node without its disks; the run waits, and corrects that")
+
+
+def _guests_to_await(run: Recovery) -> list[Guest]:
+    """Return the guests that HA is about to recover. Those with jobs to hold count even if they are not selected."""
+    if not run.has_quorum:
+        return []
+    left_to_ha = {row.vmid for row in run.result.guests.values() if row.state == "ha"}
+    guests = [guest for guest in run.state.guests_on(run.node) if will_recover(run.state, guest)]
+    return [guest for guest in guests if guest.vmid in left_to_ha or run.state.jobs_of(guest.vmid)]
+
+
+def _rescue_after_ha(run: Recovery, awaited: Sequence[Guest], judged: Collection[int]) -> list[Rescue]:
     """Wait for the HA manager, and recover the guests that it has misplaced meanwhile."""
-    await_recovery(run, risky)
+    await_recovery(run, awaited)
     known = run.state.guests
     run.state = read_state(run.session)
     _fill_in_guest_names(run, known)
@@ -347,8 +359,6 @@ def _add_plan_to_result(run: Recovery, rescue: Rescue) -> None:
         end = min(filter(None, (run.result.died_at, run.state.collected_at)), default=0)
         row.data, row.data_time = "replica", rescue.snapshot.time
         row.loss_s = max(1, end - row.data_time) if end else None
-    if rescue.state == "ha" and len(holds.jobs_of(run, rescue.guest)) > 1:
-        row.notes.append(f"run this again when HA has moved it, to hold its replication to {run.node}")
     if rescue.state != "planned":
         return
     if rescue.stale_lock:
@@ -381,7 +391,7 @@ def _record_planned_moves(
     A guest that is left on the node has to be started too, when the node returns.
     """
     record = run.record
-    if run.state.quorate is False and not run.result.needs_proof:
+    if not run.has_quorum:
         return
     left = [item for item in items if item.missed and not run.state.managed(item.guest)]
     stopped = {*unsettled_starts(run), *(make_debt(item.guest.vmid, run.node, item.config) for item in (*left, *owed))}

@@ -41,6 +41,11 @@ def _judge_replicas(run: Recovery, jobs: Collection[ReplicationJob]) -> list[Rep
     """Read the datasets at both ends of the jobs, and return the verdict on each replica."""
     nodes = {name for job in jobs for name in (job.source, job.target)}
     state = with_evidence(run, jobs, nodes)
+    if unread := sorted(nodes - state.offline - state.replica_evidence.datasets.keys()):
+        # The state of a job may be older than the failure.
+        raise Lost(
+            f"The replicas on {format_short_list(unread)} cannot be read. Check SSH to there, and run this again."
+        )
     return [judge_replica(state, job) for job in jobs]
 
 

@@ -70,7 +70,7 @@ class GuestOutcome:
             "booted": f"booted on {self.target} ({self.proof})",
             "started": f"runs on {self.target}, but its boot is not proven ({self.problem or self.proof})",
             "stopped": f"is on {self.target} and stays off",
-            "ha": "is left to the HA manager",
+            "ha": f"was recovered by HA on {self.target}" if self.target else "is left to the HA manager",
             "returning": f"would migrate from {self.source} to {self.target}",
             "home": f"is back on {self.target}",
             "away": f"stays on {self.source}" + (f": {self.problem}" if self.problem else ""),

@@ -12,7 +12,6 @@ from functools import partial
 from ...api import read
 from ...api.errors import Lost
 from ...api.task_list import DELETIONS, MIGRATIONS, STARTS
-from ...common.ignoring import ignoring
 from ...model.records.recovery import holding_recovery_node, restore_warning, unsaved_copies
 from ...planning.recovery.misplaced import Holder, Misplaced, Traces, choose_holder
 from ...planning.recovery.plan import Rescue, RescuePolicy
@@ -126,10 +125,12 @@ def _notes_on_kept_disks(run: Recovery, finder: DiskFinder, one: Misplaced) -> l
     """
     notes = []
     for node in (node.name for node in run.state.nodes if node.online):
-        with ignoring(Lost):
+        try:
             for item in finder.kept(one.item.config, node):
                 rename = shlex.join(["zfs", "rename", item.name, item.kept_from or ""])
                 notes.append(f"{item.name} on {node} may have its newest data (to use it, run on {node}: {rename})")
+        except Lost as error:
+            notes.append(f"it is unknown whether {node} keeps data of it ({error.message.rstrip('.')})")
     return notes
 
 

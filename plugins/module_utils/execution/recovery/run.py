@@ -9,7 +9,7 @@ from contextlib import ExitStack
 from dataclasses import replace
 from typing import Any
 
-from ...api.errors import Invalid, MobilityError, TaskFailed
+from ...api.errors import ApiError, Invalid, Lost, MobilityError, TaskFailed
 from ...api.session import Session
 from ...common.quantity import and_more, format_short_list
 from ...common.spelling import match_ignoring_case
@@ -127,6 +127,8 @@ def _run_recovery(
             if not check:
                 _check_guests_at_end(recovery, ran={guest.vmid for guest in state.guests if guest.running})
         except MobilityError as error:
+            if isinstance(error, ApiError | Lost) and jobs and request.state == "recovered" and node in state.offline:
+                error.message += f" Keep {node} off until this succeeds: replication may overwrite what it wrote last."
             if recovery.result.changed and not check:
                 error.details |= {"changed": True, "guests": recovery.result.as_dict(check)["guests"]}
             raise

@@ -26,9 +26,8 @@ from .context import Recovery
 def hold_ha_still(run: Recovery) -> None:
     """Borrow failback and HA's balancer. If that fails, so does the run, but only after it has started its guests."""
     sids = [guest.sid for guest in _guests_with_kept_data(run)]
-    has_quorum = run.state.quorate is not False or run.result.needs_proof
     run.unheld = ""
-    if run.check or not sids or not has_quorum:
+    if run.check or not sids or not run.has_quorum:
         return
     try:
         broken = _borrow_failback(run, sids)
