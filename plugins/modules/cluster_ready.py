@@ -14,6 +14,8 @@ description:
   - Checks whether a node can be taken out of service. The cluster must keep its quorum without one more node, all nodes
     must be online and in service, replication must work and be on time, no backup may be running, and Ceph must be
     healthy if the nodes run it.
+  - A node is not in service while its drain or its return is running, was interrupted, or has failed to empty it. After
+    a drain with maintenance mode, that holds until its return. Any other drain without a return is a warning.
   - The check V(tasks) finds the other tasks that a reboot of the nodes of O(without), or else of any node, would
     damage. That includes migrations and uploads to them. Consoles, and the start or shutdown of a guest, do not count.
   - A replica that lacks a disk is a problem too, although its job works. That is seen with SSH to its node, or with
@@ -48,7 +50,7 @@ options:
     description: Unix time, as in RV(time). O(node) must have been rebooted since then.
     type: int
   without:
-    description: Nodes that may be offline or in maintenance mode.
+    description: Nodes that may be offline, drained or in maintenance mode.
     type: list
     elements: str
     default: []
@@ -60,8 +62,8 @@ options:
   accept:
     description:
       - Checks whose problems are ignored, by their names in O(checks), and V(storages) and V(services) of O(node).
-      - V(nodes:spare) accepts that the node C(spare) is off or in HA maintenance mode, and that replication to it
-        fails.
+      - V(nodes:spare) accepts that the node C(spare) is off, drained or in HA maintenance mode, and that replication
+        to it fails.
       - Health checks of Ceph can be accepted one by one, such as V(POOL_NEARFULL). Ceph must still have recovered, and
         allow the stop.
     type: list
@@ -140,9 +142,11 @@ failure:
   sample: {kind: blocked, problems: [{check: quorum, message: the cluster has no quorum, remedy: bring back a node}]}
 """
 
+from dataclasses import replace
 from typing import Any
 
 from ..module_utils.argument_spec import spec
+from ..module_utils.execution.drain.unfinished import open_drains
 from ..module_utils.execution.node.ready import CHECKS, from_options
 from ..module_utils.execution.node.ready import run as look
 from ..module_utils.execution.replication.incomplete import incomplete_replicas
@@ -162,7 +166,8 @@ SPEC = spec(
 
 @read_only_module
 def work(call: Call) -> dict[str, Any]:
-    return look(call.session, from_options(call.params), judge_replicas=incomplete_replicas)
+    wanted = replace(from_options(call.params), read_drains=open_drains)
+    return look(call.session, wanted, judge_replicas=incomplete_replicas)
 
 
 if __name__ == "__main__":

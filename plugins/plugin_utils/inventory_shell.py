@@ -121,9 +121,15 @@ class InventoryShell:
 
     def _fitting(self, session: Session, node: str) -> list[str]:
         """Return the hosts with the node's name, or if there is none, those with its address."""
+        return self._by_name(node) or self._by_address(session, node)
+
+    def hosts_like(self, node: str, address: str) -> list[str]:
+        """Return the hosts to try for a node without asking the API, the likeliest first."""
+        return list(dict.fromkeys([*self._by_name(node), *self._with_address(node, address), *self._group])) or [node]
+
+    def _by_name(self, node: str) -> list[str]:
         everybody = self._action._vars["groups"]["all"]
-        named = [host for host in everybody if host.partition(".")[0].lower() == node.lower()]
-        return named or self._by_address(session, node)
+        return [host for host in everybody if host.partition(".")[0].lower() == node.lower()]
 
     def _by_address(self, session: Session, node: str) -> list[str]:
         variables, rows = self._action._vars, []
@@ -132,8 +138,11 @@ class InventoryShell:
         with ignoring(PermissionDenied):
             rows = session.get("/cluster/status", fresh=60.0)
         address = next((row.get("ip") for row in rows if row.get("id") == f"node/{node}"), node)
+        return self._with_address(node, address)
+
+    def _with_address(self, node: str, address: str) -> list[str]:
         found = []
-        for host in variables["groups"]["all"]:
+        for host in self._action._vars["groups"]["all"]:
             own = address_of(self._action, host)
             if own == address or own.partition(".")[0] == node:
                 found.append(host)
@@ -169,10 +178,7 @@ class InventoryShell:
         :raises MobilityError: of the first way to log in, if none works.
         """
         errors: list[MobilityError] = []
-        for login in logins_of(self._action, host):
-            action = connect(self._action, host, login)
-            self._connected.append(action)
-            shell = host_of(action)
+        for shell in self.unproven_shells(host):
             try:
                 shell.prove(session, None)
             except MobilityError as error:
@@ -180,6 +186,13 @@ class InventoryShell:
             else:
                 return shell
         raise errors[0]
+
+    def unproven_shells(self, host: str) -> Iterator[Host]:
+        """Yield the shell of a host for each way to log in. The caller has to prove what machine that is."""
+        for login in logins_of(self._action, host):
+            action = connect(self._action, host, login)
+            self._connected.append(action)
+            yield host_of(action)
 
     def close(self) -> None:
         for action in self._connected:

@@ -50,9 +50,10 @@ def _candidates(manager: Manager, config: Mapping[str, Resource]) -> Iterator[tu
     for sid, service in services.items():
         if service.state != "started" or service.node not in online:
             continue
-        if sid not in config or config[sid].values.get("auto-rebalance") == "0":
-            continue
         bundle = {sid, *(other for other in manager.rules.together.get(sid, ()) if other in services)}
+        started = [member for member in bundle if services[member].state == "started"]
+        if any(member not in config or config[member].values.get("auto-rebalance") == "0" for member in started):
+            continue
         _allowed, preferred = node_affinity(manager.rules, sid, online)
         _together, apart = resource_affinity(manager.rules, sid, services, online)
         for target in preferred - apart - {service.node}:

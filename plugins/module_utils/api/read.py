@@ -9,6 +9,7 @@ from dataclasses import replace
 from typing import Any
 
 from ..common.ignoring import ignoring
+from ..common.propstring import parse_bool
 from ..model.cluster.condition import guest_status
 from ..model.cluster.resources import Guest
 from ..model.guests.guest_config import GuestConfig, parse_guest_config
@@ -64,6 +65,12 @@ def ha_manager(session: Session, fresh: float = 0.0) -> HaStatus:
 
 def ha_resources(session: Session) -> list[HaResource]:
     return [parse_ha_resource(row) for row in session.get("/cluster/ha/resources") or ()]
+
+
+def exempt_from_balancer(session: Session) -> set[int]:
+    """Return the VMIDs of the HA resources with ``auto-rebalance=0``."""
+    rows = session.get("/cluster/ha/resources") or ()
+    return {parse_ha_resource(row).vmid for row in rows if not parse_bool(row.get("auto-rebalance"), default=True)}
 
 
 def ha_rules(session: Session) -> tuple[HaRule, ...]:

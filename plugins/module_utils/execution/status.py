@@ -4,7 +4,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
@@ -60,7 +59,8 @@ from ..model.verdicts import pending_undo
 from ..work.record import Records
 from ..work.report import label_of
 from .drain.hooks import owed_lines
-from .drain.record import open_moves, unrecorded_drains
+from .drain.record import unrecorded_drains
+from .drain.unfinished import variables_to_resume
 from .guest.changes import describe_changes
 from .guest.debts import review_all
 from .guest.down_note import not_working
@@ -104,16 +104,6 @@ _FLAGS = {
     BALANCER_OFF: "Turned off in the datacenter option crs: {}",
     DETACHED: "Taken out of HA and replication: {}",
 }
-_DRAIN_VARIABLES = {
-    "pinned": ("pinned", "fail"),
-    "to": ("targets", "all nodes"),
-    "stopped": ("drain_node_stopped", "true"),
-    "exclude": ("exclude", "none"),
-    "stay": ("stay", "none"),
-    "relax_ha_rules": ("relax_ha_rules", "false"),
-    "max_down": ("max_down", "none"),
-}
-"""The variable and the default of each option that a drain has to be resumed with."""
 
 
 def run(session: Session, host_of: HostOf | None = None, rules: Sequence[WantedRule] = ()) -> dict[str, Any]:
@@ -372,13 +362,8 @@ def _resume_command(record: WorkRecord, running: bool) -> str:
     variables = []
     if record.problem or record.step == _NODE_REMOVED:
         variables.append("state=abandoned")
-    elif record.kind == "drain" and (record.cordoned or (record.settled and not record.step)):
-        for option, (name, default) in _DRAIN_VARIABLES.items():
-            value = open_moves(record).options.get(option, default)
-            if value != default and re.fullmatch(r"[\w.,=+-]+", value):
-                variables.append(f"{name}={value}")
     elif record.kind == "drain":
-        variables.append("state=returned")
+        variables += variables_to_resume(record)
     elif record.kind == "recovery" and (state := RecoveryPhase.of(record).next_state):
         variables.append(f"state={state}")
     if running:

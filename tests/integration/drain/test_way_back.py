@@ -14,9 +14,12 @@ from tests.helpers.client import Lab
 from tests.helpers.ha_rules import PARTNERS, places, prefers, tasks, without_failback
 from tests.helpers.recovery_case import STORAGES, bring_back, kill, recover
 from tests.helpers.wire import scratch
+from tests.integration.witness.limits import most_at_once
 
 WITHOUT_HA = ("drain", "maintenance", "stop")
+BALANCED = {"crs": {"ha": "static", "ha-auto-rebalance": 1}}
 CONTAINER = {"type": "ct"}
+TIED = {"type": "resource-affinity", "resources": ["ct:200", "ct:201"], "affinity": "positive"}
 ONE_REPLICA = {"disk": "tank:1G", "replicate": ["pve3"]}
 
 
@@ -52,10 +55,15 @@ def role(lab, state, maintenance=None, **options):
 
 def drained(guests, rules=None, options=None, **more):
     lab = start(guests, rules, **more)
-    result = role(lab, "drained", pinned="auto", require_empty=True, **options or {})
+    result = role(lab, "drained", **{"pinned": "auto", "require_empty": True} | (options or {}))
     assert not result.get("failed"), result["msg"]
     assert "pve1" not in places(lab).values()
     return lab
+
+
+def left_to_ha(guests, rules=None, **options):
+    """Without pinned=auto, a drain borrows no failback."""
+    return drained(guests, rules, {"pinned": "fail", "maintenance": True, **options})
 
 
 def without_storage(name):
@@ -94,8 +102,42 @@ def test_only_a_strict_rule_keeps_a_vm_from_its_only_replica(strict, away):
     assert_as_before(lab)
 
 
-def test_nothing_is_borrowed_where_maintenance_mode_will_do():
-    lab = drained({100: {}, 101: {}}, PARTNERS)
+@pytest.mark.main_path
+def test_guests_with_a_preferred_node_take_turns_and_the_mode_keeps_their_node_empty():
+    lab = start({100: {}, 101: {}, 102: {}}, datacenter=BALANCED)
+    result = role(lab, "drained", pinned="auto", require_empty=True, parallel=1)
+    assert sorted(move["vmid"] for move in result["moves"]) == [100, 101, 102]
+    assert most_at_once(lab.cluster, lambda task: task.node) == 1
+    lab.advance(600)
+    assert is_in_maintenance(lab) and "pve1" not in places(lab).values()
+    assert not role(lab, "drained", pinned="auto", require_empty=True)["changed"]
+
+
+@pytest.mark.parametrize("options", [{"shells": False}, {"exclude": ["101"]}, {"maintenance": False}], ids=str)
+def test_a_drain_that_borrows_failback_does_without_the_mode(options):
+    lab = start({100: {}, 101: {}}, release=9.1)
+    assert not role(lab, "drained", pinned="auto", require_empty=True, **options).get("failed")
+    assert places(lab)[100] != "pve1" and not is_in_maintenance(lab)
+
+
+def test_a_direct_caller_gets_its_guests_back_from_the_mode():
+    lab = start({100: {}})
+    assert succeeds(lab, "drain", node="pve1", pinned="auto", maintenance=True)["maintenance"] == [100]
+    assert without_failback(lab) == []
+
+
+def test_a_weaker_token_returns_the_guests_and_names_their_failback():
+    lab = drained({100: {}})
+    result = role(lab, "returned", features=WITHOUT_HA)
+    assert not result.get("failed") and places(lab) == {100: "pve1"}
+    (warning,) = result["warnings"]
+    sh(lab, "pve2", warning.partition("run: ")[2])
+    role(lab, "returned", features=WITHOUT_HA)
+    assert_as_before(lab)
+
+
+def test_a_token_without_ha_leaves_its_guests_to_the_mode():
+    lab = drained({100: {}, 101: {}}, PARTNERS, {"features": WITHOUT_HA})
     assert is_in_maintenance(lab) and without_failback(lab) == []
     foreseen = role(lab, "returned", check=True)
     assert [(row["vmid"], row["action"]) for row in foreseen["guests"]] == [(100, "live"), (101, "live")]
@@ -108,7 +150,7 @@ def test_nothing_is_borrowed_where_maintenance_mode_will_do():
 @pytest.mark.parametrize("features", [(), WITHOUT_HA], ids=["root", "token"])
 def test_no_container_returns_to_a_node_without_its_storage(features, state):
     stays = {"ha": False, "disk": "tank:1G"}
-    lab = drained({101: stays, 200: CONTAINER}, options={"stay": ["101"]})
+    lab = left_to_ha({101: stays, 200: CONTAINER}, stay=["101"])
     away = places(lab)
     with without_storage("nas"):
         lab.advance(60)
@@ -130,8 +172,7 @@ def test_no_container_returns_to_a_node_without_its_storage(features, state):
 def test_the_balancer_gets_no_node_without_its_storage(many_guests, monkeypatch):
     monkeypatch.setattr(prepare, "MANY_GUESTS", many_guests)
     guests = {100: ONE_REPLICA, 200: CONTAINER | {"node": "pve2"}}
-    datacenter = {"crs": {"ha": "static", "ha-auto-rebalance": 1}}
-    lab = drained(guests, {"home": prefers("vm:100", "pve1,pve3")}, {"maintenance": True}, datacenter=datacenter)
+    lab = drained(guests, {"home": prefers("vm:100", "pve1,pve3")}, {"maintenance": True}, datacenter=BALANCED)
     with without_storage("nas"):
         lab.advance(60)
         assert role(lab, "returned")["failure"]["kind"] == "blocked" and is_in_maintenance(lab)
@@ -139,9 +180,25 @@ def test_the_balancer_gets_no_node_without_its_storage(many_guests, monkeypatch)
     assert not role(lab, "returned").get("failed") and not is_in_maintenance(lab)
 
 
+@pytest.mark.parametrize(
+    ("rule", "exempt"),
+    [(prefers("ct:200", "pve2,pve3", strict=True), None), (prefers("ct:200", "pve1:1,pve2:2"), None), (TIED, "ct:201")],
+)
+def test_a_guest_that_the_balancer_cannot_send_refuses_no_return(rule, exempt):
+    guests = {200: CONTAINER | {"node": "pve2"}} | ({201: CONTAINER | {"node": "pve2"}} if exempt else {})
+    lab = start(guests, {"rule": rule})
+    if exempt:
+        lab.put(f"/cluster/ha/resources/{exempt}", {"auto-rebalance": 0})
+    role(lab, "drained", maintenance=True)
+    lab.put("/cluster/options", {"crs": "ha=static,ha-auto-rebalance=1"})
+    with without_storage("nas"):
+        lab.advance(60)
+        assert not role(lab, "returned").get("failed") and not is_in_maintenance(lab)
+
+
 @pytest.mark.parametrize(("guest", "features"), [({}, WITHOUT_HA), (ONE_REPLICA, ())], ids=["mode", "failback"])
 def test_a_return_waits_for_a_node_that_reboots(guest, features):
-    lab = drained({100: guest})
+    lab = drained({100: guest}, options={"features": features})
     lab.first_node = "pve2"
     lab.cluster.power_off(lab.cluster.nodes["pve1"])
     lab.cluster.power_on(lab.cluster.nodes["pve1"])
@@ -149,11 +206,20 @@ def test_a_return_waits_for_a_node_that_reboots(guest, features):
     assert_as_before(lab)
 
 
-def test_a_refused_return_names_the_guests_that_stay_off():
-    lab = drained({101: {}, 200: CONTAINER}, options={"stay": ["101"]})
+def test_a_refused_return_starts_what_it_can_and_names_the_guests_that_stay_off():
+    guests = {101: {}, 102: {"disk": "tank:1G"}, 103: {}, 104: {"ha": False}, 200: CONTAINER}
+    rules = {"home": prefers("vm:101,ct:200"), "only": prefers("vm:102,vm:103", strict=True)}
+    lab = left_to_ha(guests, rules, stay=["101-104"])
     with without_storage("nas"):
         lab.advance(60)
-        assert "Until then, these stay off: 101 vm101." in role(lab, "returned", features=WITHOUT_HA)["msg"]
+        refusal = role(lab, "returned", features=(*WITHOUT_HA, "everyday"))["msg"]
+    assert "Until then, these stay off: 101 vm101, 103 vm103." in refusal and "104 vm104" in refusal
+    assert places(lab).keys() == {102, 200} and places(lab)[102] == "pve1" and is_in_maintenance(lab)
+
+
+def test_a_return_that_cannot_end_the_mode_starts_the_guests_without_ha():
+    lab = drained({100: {}, 101: {"ha": False}}, options={"stay": ["101"]}, release=9.1)
+    assert role(lab, "returned", shells=False)["failed"] and places(lab)[101] == "pve1"
 
 
 def test_no_advice_ends_the_mode_of_a_drain_by_hand():
@@ -198,8 +264,9 @@ def test_failback_waits_for_a_node_that_is_off():
     assert without_failback(lab) == [100]
 
 
-def test_an_excluded_guest_stays_away():
-    lab = drained({100: {}, 101: {}})
+@pytest.mark.parametrize("drain", [drained, left_to_ha])
+def test_an_excluded_guest_stays_away(drain):
+    lab = drain({100: {}, 101: {}})
     assert not role(lab, "returned", exclude=["101"]).get("failed")
     assert places(lab)[100] == "pve1" != places(lab)[101]
     role(lab, "returned")
@@ -207,17 +274,28 @@ def test_an_excluded_guest_stays_away():
 
 
 @pytest.mark.parametrize("options", [{"max_down": {"dns": 1}}, {"parallel_target": 1}], ids=str)
-def test_guests_take_turns_as_the_options_say(options):
-    lab = drained({200: CONTAINER | {"tags": "dns"}, 201: CONTAINER | {"tags": "dns"}})
+@pytest.mark.parametrize("drain", [drained, left_to_ha])
+def test_guests_take_turns_as_the_options_say(drain, options):
+    lab = drain({200: CONTAINER | {"tags": "dns"}, 201: CONTAINER | {"tags": "dns"}})
     assert not role(lab, "returned", **options).get("failed")
     assert_as_before(lab)
     first, second = sorted(tasks(lab, "vzmigrate"), key=lambda item: item.starttime)[2:]
     assert second.starttime >= first.endtime
 
 
-@pytest.mark.parametrize("options", [{"exclude": ["100"]}, {"max_pause": "1s"}, {"parallel_cluster": 1}], ids=str)
-def test_what_a_token_cannot_obey_is_refused(options):
-    lab = drained({100: {}, 101: {}})
+@pytest.mark.parametrize("options", [{"max_pause": "1s"}, {"parallel_cluster": 1}], ids=str)
+def test_a_limit_that_a_token_cannot_keep_is_a_warning(options):
+    lab = start({100: {}, 101: {}})
+    for state in ("drained", "returned"):
+        result = role(lab, state, pinned="auto", require_empty=True, features=WITHOUT_HA, **options)
+        (found,) = (item for item in result["findings"] if item["id"] == "ha-ignores-limits")
+        assert found["evidence"]["options"] == list(options)
+    assert_as_before(lab)
+
+
+@pytest.mark.parametrize("options", [{"exclude": ["200"]}, {"max_down": {"dns": 1}}], ids=str)
+def test_harm_that_a_token_cannot_prevent_is_refused(options):
+    lab = left_to_ha({200: CONTAINER | {"tags": "dns"}, 201: CONTAINER | {"tags": "dns"}})
     result = role(lab, "returned", features=WITHOUT_HA, **options)
     assert result["failure"]["kind"] == "blocked" and is_in_maintenance(lab)
 
@@ -253,7 +331,7 @@ def test_a_guest_that_two_drains_have_migrated_gets_its_failback_at_home():
 @pytest.mark.parametrize(("running", "stopped", "state"), [(100, 101, "stopped"), (101, 100, "disabled")])
 def test_maintenance_mode_is_not_said_to_migrate_a_stopped_guest(running, stopped, state, rules):
     lab = start({running: {}, stopped: {"ha": {"state": state}, "running": False}}, rules)
-    result = role(lab, "drained", pinned="auto", require_empty=True)
+    result = role(lab, "drained", pinned="auto", require_empty=True, features=WITHOUT_HA)
     assert lab.cluster.guest(stopped).node == "pve1" != lab.cluster.guest(running).node
     assert [move["vmid"] for move in result["moves"]] == [running]
     assert result["empty"] and result["switch"]["migrated"] == 1
@@ -265,15 +343,17 @@ def test_maintenance_mode_is_not_said_to_migrate_a_stopped_guest(running, stoppe
 
 @pytest.mark.parametrize("options", [{}, {"max_pause": "1s"}], ids=["by HA", "on request"])
 @pytest.mark.parametrize(("running", "stopped"), [(100, 101), (101, 100)])
-def test_a_guest_returns_to_its_stopped_partner(running, stopped, options):
-    lab = drained({running: {}, stopped: {"ha": {"state": "stopped"}, "running": False}}, PARTNERS)
+@pytest.mark.parametrize("drain", [drained, left_to_ha])
+def test_a_guest_returns_to_its_stopped_partner(drain, running, stopped, options):
+    lab = drain({running: {}, stopped: {"ha": {"state": "stopped"}, "running": False}}, PARTNERS)
     assert role(lab, "returned", **options)["left"] == []
     assert places(lab) == {running: "pve1"} and without_failback(lab) == []
     assert succeeds(lab, "status_info")["work"] == []
 
 
-def test_a_return_on_request_takes_a_partner_along_that_was_stopped_meanwhile():
-    lab = drained({100: {}, 101: {}}, PARTNERS)
+@pytest.mark.parametrize("drain", [drained, left_to_ha])
+def test_a_return_on_request_takes_a_partner_along_that_was_stopped_meanwhile(drain):
+    lab = drain({100: {}, 101: {}}, PARTNERS)
     sh(lab, "pve3", "ha-manager set vm:101 --state stopped")
     lab.advance(120)
     assert role(lab, "returned", max_pause="1s")["left"] == []

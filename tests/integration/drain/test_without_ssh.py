@@ -14,6 +14,7 @@ from typing import Any
 import pytest
 
 from pve_lab.node_hosts import write
+from tests.helpers.ha_rules import prefers
 from tests.helpers.harness import Lab, Outcome, play, running_lab
 
 GUESTS = {
@@ -96,18 +97,18 @@ def test_the_shell_is_used_only_with_old_api_hosts(tmp_path: Path, ssh: dict[str
 
 
 @pytest.mark.always
-def test_the_controller_steps_in_for_a_host_without_shells(tmp_path: Path) -> None:
+def test_the_switch_is_delegated_for_a_host_without_shells(tmp_path: Path) -> None:
     with running_lab(cluster("9.2.11", "9.2.11", "9.2.11"), speed=60.0) as lab:
         nodes = write(tmp_path / "nodes", lab.info["control"], lab.info["nodes"])
         done = evacuate(lab, tmp_path, {}, nodes, pve_run_on_host=True)
-        assert done.code == 0 and "The controller does this work" in done, done.text
+        assert done.code == 0, done.text
         assert state(lab, "pve1") == "maintenance"
         back = evacuate(lab, tmp_path, {}, nodes, pve_run_on_host=True, state="returned")
         assert back.code == 0, back.text
         assert {row["node"] for row in lab.api("/cluster/resources?type=vm")} == {"pve1"}
 
 
-def drain_on_other_host(folder, *, of_host, of_controller, environment=None):
+def drain_on_other_host(folder, *, of_host, of_controller, environment=None, state=None):
     """Run the role on a host that is not a node, and whose Python has its own connection in the environment."""
     assignments = shlex.join(f"{name}={value}" for name, value in of_host.environment.items())
     scripts = {"python": f'exec env {assignments} {sys.executable} "$@"', "ssh": 'for last; do :; done; sh -c "$last"'}
@@ -124,20 +125,31 @@ def drain_on_other_host(folder, *, of_host, of_controller, environment=None):
     inventory = write(folder / "nodes", of_controller.info["control"], of_controller.info["nodes"])
     inventory.write_text(json.dumps(json.loads(inventory.read_text()) | {"others": {"hosts": {"jump": host}}}))
     variables = {"drain_node_name": "pve1", "drain_node_maintenance": True, "pve_run_on_host": True}
-    plays = [{"hosts": "jump", "gather_facts": False, "vars": variables, "roles": ["pve.mobility.drain_node"]}]
+    role = {"name": "pve.mobility.drain_node"}
+    if state:
+        variables["drain_node_state"], role["tasks_from"] = state, "restore"
+    plays = [{"hosts": "jump", "gather_facts": False, "vars": variables, "tasks": [{"import_role": role}]}]
     (folder / "play.yml").write_text(json.dumps(plays))
     return play(folder / "play.yml", of_controller, inventory=inventory, environment=environment or {}, folder=folder)
 
 
-def test_the_controller_only_steps_in_for_the_same_cluster(tmp_path):
+def test_the_switch_is_only_delegated_to_the_same_cluster(tmp_path):
     old = cluster("9.2.11", "9.2.11", "9.2.11")
     with running_lab(old, speed=60.0) as lab, running_lab(old, speed=60.0) as twin:
-        elsewhere = drain_on_other_host(tmp_path, of_host=lab, of_controller=twin)
-        no_token = {"PROXMOX_TOKEN_ID": "", "PROXMOX_TOKEN_SECRET": ""}
-        no_login = drain_on_other_host(tmp_path, of_host=lab, of_controller=lab, environment=no_token)
-        for refused in (elsewhere, no_login):
-            assert refused.code != 0 and "No API host runs pve-manager 9.2.33" in refused, refused.text
+        refused = drain_on_other_host(tmp_path, of_host=lab, of_controller=twin)
+        assert refused.code != 0 and "pve1 is a node of another cluster" in refused, refused.text
         assert lab.writes() == twin.writes() == []
-        done = drain_on_other_host(tmp_path, of_host=lab, of_controller=lab)
-        assert done.code == 0 and "The controller does this work" in done, done.text
-        assert state(lab, "pve1") == "maintenance"
+        assert state(twin, "pve1") == "active"
+
+
+def test_the_controller_needs_no_way_to_the_api_for_the_switch(tmp_path):
+    old = cluster("9.2.11", "9.2.11", "9.2.11")
+    old["ha"]["rules"] = {"home": prefers("vm:100")}
+    no_token = {"PROXMOX_TOKEN_ID": "", "PROXMOX_TOKEN_SECRET": ""}
+    with running_lab(old, speed=60.0) as lab:
+        done = drain_on_other_host(tmp_path, of_host=lab, of_controller=lab, environment=no_token)
+        assert done.code == 0, done.text
+        assert state(lab, "pve1") == "maintenance" and lab.api("/nodes/pve1/qemu") == []
+        back = drain_on_other_host(tmp_path, of_host=lab, of_controller=lab, environment=no_token, state="returned")
+        assert back.code == 0, back.text
+        assert state(lab, "pve1") == "active" and len(lab.api("/nodes/pve1/qemu")) == 2

@@ -9,7 +9,7 @@ the write, and again after it.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from ...api.errors import Conflict, MaybeSent, Unsupported
@@ -18,13 +18,15 @@ from ...api.session import Session
 from ...checks.finding import Finding, warn
 from ...checks.judge import move_kinds
 from ...checks.migration_network import INSECURE, block_if_unsure, check_kernel_was_asked, check_network_on_nodes
-from ...common.propstring import natural_sort_key
-from ...common.quantity import singular_or_plural
+from ...common.propstring import natural_sort_key, parse_bool
+from ...common.quantity import join_with_and, singular_or_plural
 from ...model.cluster import datacenter
 from ...model.cluster.datacenter import DatacenterChange, WantedOptions, parse_wanted_options
 from ...model.software.release import DATACENTER, Version, format_version
+from ...planning.loans.loan import BALANCER_KEYS
 from ..changes import file_diff, refuse_blocking, warnings_of
 from ..common_options import parse_accept
+from ..guest.kept_data import guests_with_kept_data
 from ..rights import read_rights, require_privileges
 from ..snapshot.networks import Care
 from .network_info import node_networks, with_address_evidence
@@ -72,9 +74,12 @@ def run(session: Session, request: OptionsRequest, check: bool = False) -> dict[
         )
     answer = datacenter_options(host.session)
     change = datacenter.plan_datacenter_change(answer, request.wish)
+    wish, warnings = _sparing_kept_data(host.session, request.wish, change)
+    if warnings:
+        change = datacenter.plan_datacenter_change(answer, wish)
     if not change.changed:
         _refuse_what_the_host_cannot_see(host, request)
-        return _result(change, host, ())
+        return _result(change, host, ()) | {"warnings": warnings}
     _refuse_what_is_too_new(host, request.wish)
     refuse_without_quorum(host.session)
     require_privileges(read_rights(host.session), ["cluster_options"], "to write datacenter.cfg")
@@ -85,7 +90,25 @@ def run(session: Session, request: OptionsRequest, check: bool = False) -> dict[
     if not check:
         answer = _write(host, answer, change)
         change = DatacenterChange(change.before, datacenter.current_options(answer))
-    return _result(change, host, findings) | {"warnings": warnings_of(findings)}
+    return _result(change, host, findings) | {"warnings": [*warnings, *warnings_of(findings)]}
+
+
+def _sparing_kept_data(
+    session: Session, wish: WantedOptions, change: DatacenterChange
+) -> tuple[WantedOptions, list[str]]:
+    """Return the wish with HA's balancer off while a recovery keeps data that it would overwrite, and a warning."""
+    before, after = change.before.get("crs", {}), change.after.get("crs", {})
+    keys = [key for key in BALANCER_KEYS if parse_bool(after.get(key)) and not parse_bool(before.get(key))]
+    kept = guests_with_kept_data(session) if keys else []
+    if not kept:
+        return wish, []
+    guest, node = kept[0]
+    crs = {**wish.values["crs"], **dict.fromkeys(keys, "0")}
+    warning = (
+        f"{join_with_and(keys)} {singular_or_plural(keys, 'stays', 'stay')} off, because HA could migrate"
+        f" {guest.label} to {node}, over the data that its recovery keeps. Run this again when that recovery has ended."
+    )
+    return replace(wish, values={**wish.values, "crs": crs}), [warning]
 
 
 def check_network_change(session: Session, change: DatacenterChange) -> list[Finding]:

@@ -15,7 +15,7 @@ from ...common.codec import serialize
 from ...common.ignoring import ignoring
 from ...common.quantity import format_count
 from ...model.moves.move import Mode
-from ...model.records.record import EMPTIED, MAINTENANCE_MODE, RESTORED, RecordFlag
+from ...model.records.record import CLOSED, EMPTIED, MAINTENANCE_MODE, PARTLY_DRAINED, RESTORED, RecordFlag
 from ...model.state import ClusterState
 from ...model.verdicts.final_state import ClosingLook, casualties_of, describe_failed_guests
 from ...planning.placement.plan import Fate
@@ -62,7 +62,8 @@ def run(
     """
     request = resolve_guests(session, request)
     if lease is None and request.policy.pinned is Pinned.AUTO:
-        request = replace(request, policy=replace(request.policy, steers=may_borrow_failback(session)))
+        policy = replace(request.policy, steers=may_borrow_failback(session), prefers_mode=request.mode is None)
+        request = replace(request, policy=policy)
     with DrainRecord(session, request, lease) as work:
         work.require_node_not_held()
         # After its node was restored, a drain is new work.
@@ -477,6 +478,14 @@ class DrainRun:
         )
         return drain_verdict(goal, history, self.look)
 
+    def _step_after(self, verdict: DrainVerdict) -> str:
+        """Return the step that the record has until the node's return."""
+        if verdict.failure and verdict.empty is False:
+            return PARTLY_DRAINED
+        if self.request.maintenance and not self.view.cached_state().ha_resources:
+            return CLOSED
+        return "drained"
+
     def _record_verdict(self, verdict: DrainVerdict, flags: list[RecordFlag]) -> None:
         """Write the outcome of the drain or return, with its flags and safeguards, to the record."""
         lease = self.work.require_lease()
@@ -488,7 +497,7 @@ class DrainRun:
             excused = self.request.policy.failing & self._vmids_owed_start()
             flags += [RecordFlag(UNPROVEN, str(vmid)) for vmid in sorted(excused)]
             all_flags = tuple(dict.fromkeys([*lease.record.flags, *flags]))
-            outcome = "partly drained" if verdict.failure and verdict.empty is False else "drained"
+            outcome = self._step_after(verdict)
             lease.release(step=outcome, cordoned=(), data={}, ran=(), flags=all_flags, safeguards=safeguards)
         else:
             lease.save(step="partly returned", data={}, ran=(), safeguards=safeguards)

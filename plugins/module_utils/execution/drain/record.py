@@ -37,7 +37,8 @@ from ...work.stores import state_folder
 from ..executor.journal import Journal
 from ..executor.state import RunState
 from ..guest.debts import debts_for_departures, review, review_own_record
-from ..loans.give_back import Returns, give_back
+from ..loans.failback import may_borrow_failback
+from ..loans.give_back import Returns, give_back, still_owed
 from ..loans.lender import Lender
 from ..locate import validated_name
 from ..plan_origin import is_for_cluster
@@ -173,7 +174,9 @@ class DrainRecord(ExitStack):
         """
         lender = Lender(self.records, None if check else self.require_lease, report)
         if ending is None:
-            returns = give_back(lender, self.ha_loans)
+            # An account with fewer privileges than that of the drain still brings the guests back.
+            lacks_right = self.ha_loans and not may_borrow_failback(self.session)
+            returns = give_back(lender, self.ha_loans, tolerated=[FAILBACK_OFF] if lacks_right else ())
         else:
             returns = give_back(lender, ending, released=self.released, is_ending=True, tolerated=[FAILBACK_OFF])
         lender.forget(returns.settled)
@@ -183,8 +186,12 @@ class DrainRecord(ExitStack):
         return returns
 
     def describe_loans(self) -> list[str]:
-        """Return a sentence for each HA rule or failback that has to stay off."""
-        return give_back(Lender(self.records, None), self.ha_loans).sentences(with_commands=False)
+        """Return a sentence for each HA rule or failback that is still off."""
+        returns = give_back(Lender(self.records, None), self.ha_loans)
+        sentences = returns.sentences(with_commands=False)
+        for kept in still_owed(self.records, returns.given):
+            sentences += kept.sentences()
+        return sentences
 
     def resumable(self, path: Path) -> RunState | None:
         """Return the state in a journal if it can be resumed, otherwise None.

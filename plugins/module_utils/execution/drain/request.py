@@ -18,6 +18,7 @@ from ...inputs.files import read_document
 from ...planning.placement.plan import Plan, Step, parse_plan
 from ...planning.placement.policy import Pinned, Policy
 from ..common_options import build_request, check_minimum
+from ..executor import maintenance
 from ..executor.trial import TriedQemu
 from ..move.policy import KEPT, move_request_template, parse_move_policy
 from ..move.request import MoveRequest
@@ -35,19 +36,30 @@ class ModeOptions:
     :ivar wanted: whether to turn it on, or to end even a mode that is not the drain's; None to do what is needed.
     :ivar timeout: the seconds to wait for a switch; 0 for no limit.
     :ivar log_in: returns a root shell, for an API that is too old. By default it is that of the node.
+    :ivar is_delegated: whether the action makes the switch, because the module's host has no shell on a node. The
+        module then returns ``switch_due`` when it is time.
     """
 
     wanted: bool | None = None
     timeout: float = 1800.0
     log_in: Callable[[Session, str], Host] | None = None
+    is_delegated: bool = False
 
     @classmethod
     def from_environment(cls) -> ModeOptions | None:
         text = os.environ.get(MODE_VARIABLE)
-        return cls(*json.loads(text)) if text else None
+        return cls(**json.loads(text)) if text else None
 
     def as_environment(self) -> dict[str, str]:
-        return {MODE_VARIABLE: json.dumps([self.wanted, self.timeout])}
+        values = {"wanted": self.wanted, "timeout": self.timeout, "is_delegated": self.is_delegated}
+        return {MODE_VARIABLE: json.dumps(values)}
+
+    def foresee(self, session: Session, wish: maintenance.MaintenanceRequest, host: Host | None) -> dict[str, Any]:
+        """Return the result of a switch in check mode. A switch is only delegated once it is known to be needed.
+
+        :raises MobilityError: the mode cannot be switched.
+        """
+        return {"changed": True} if self.is_delegated else maintenance.run(session, wish, host, check=True)
 
     def shell(self, session: Session, node: str) -> Host | None:
         """Return a host that only logs in when it gets a command."""

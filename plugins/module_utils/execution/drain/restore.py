@@ -9,7 +9,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from ...api.errors import Blocked, Conflict, MobilityError, TaskFailed
+from ...api.errors import Blocked, Conflict, MobilityError, NotImplementedByRelease, PermissionDenied, TaskFailed
 from ...api.session import Session
 from ...common.quantity import format_short_list
 from ...model.cluster.resources import Guest, Resources
@@ -51,6 +51,9 @@ from .result import explain_refusal
 from .unrecorded import no_record_message, nothing_recorded_warning, unreadable_message, would_see_earlier_drain
 from .way_back import WayBack
 
+_REFUSALS = (Blocked, NotImplementedByRelease, PermissionDenied)
+"""The errors with which a node that is online stays in maintenance mode."""
+
 
 def restore(session: Session, request: DrainRequest, report: Report = SILENT, *, check: bool = False) -> dict[str, Any]:
     """Start the guests that a drain has shut down, and bring back those that a rule wants at home.
@@ -83,11 +86,14 @@ def _after_maintenance(
     try:
         try:
             way.end_maintenance(partial(_start_early, work), gives_up=gives_up)
-        except Blocked as refusal:
+        except _REFUSALS as refusal:
             if not gives_up:
                 _start_despite(refusal, way)
+            if not gives_up or not isinstance(refusal, Blocked):
                 raise
             warnings.append(refusal.message)
+        if way.switch_due:
+            return way.added_to({"switch_due": way.switch_due})
         result = undo(way)
     except MobilityError as error:
         error.details = way.added_to(error.details)
@@ -95,17 +101,25 @@ def _after_maintenance(
     return way.added_to(result | {"warnings": [*warnings, *result["warnings"]]})
 
 
-def _start_despite(refusal: Blocked, way: WayBack) -> None:
-    """Start the guests that can run in maintenance mode, and name the others: HA would migrate its own at once."""
-    seen = read_resources(way.work.session)
-    managed = [guest for guest in _owed_starts(way.work, seen) if guest.managed]
-    if off := [guest.label for guest in managed if not guest.running]:
-        refusal.message += f" Until then, these stay off: {format_short_list(off)}."
+def _start_despite(refusal: MobilityError, way: WayBack) -> None:
+    """Start the guests that can run while the node stays in maintenance mode, and name the others."""
+    work = way.work
+    seen = read_resources(work.session)
+    owed = _owed_starts(work, seen)
+    unsafe = way.unsafe_to_start([guest for guest in seen.guests if not guest.running])
+    off = [guest for guest in owed if guest in unsafe]
     started = []
     if not way.check:
-        but = [guest.vmid for guest in seen.guests if guest.managed]
-        started = _start_stopped_guests(way.work, seen, way.report, False, but=but)
+        started = _start_stopped_guests(work, seen, way.report, False, but=[guest.vmid for guest in unsafe])
+    failures = [error.message for error in work.failed_starts]
+    refusal.message = " ".join([refusal.message + _staying_off(off), *failures])
     refusal.details |= {"changed": bool(started), "started": started}
+
+
+def _staying_off(guests: Collection[Guest]) -> str:
+    """Return a sentence to add to a refusal, if any of the guests is off."""
+    labels = [guest.label for guest in guests if not guest.running]
+    return f" Until then, these stay off: {format_short_list(labels)}." if labels else ""
 
 
 def _start_early(work: DrainRecord) -> None:
@@ -366,7 +380,8 @@ def _move_back(
             wait_for_returning(work, request, report)
         plan = _plan_return(work, request)
     if plan.problems and plan.moves:
-        raise Blocked(f"{explain_refusal(plan, 1, report)} No guest was migrated back.")
+        off = [] if check else _owed_starts(work, read_resources(session))
+        raise Blocked(f"{explain_refusal(plan, 1, report)} No guest was migrated back.{_staying_off(off)}")
 
     def last_writes() -> list[int]:
         so_far["started"] += _start_stopped_guests(work, session.retry(lambda: read_resources(session)), report, check)

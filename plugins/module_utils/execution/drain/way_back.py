@@ -12,16 +12,24 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any
 
+from ...api import read
 from ...api.errors import ApiError, Blocked, MobilityError, TaskFailed, TimedOut
+from ...checks.ha_limits import IGNORED, ignored_limits_finding
 from ...common.ignoring import ignoring
-from ...common.quantity import format_short_list
+from ...common.quantity import format_short_list, join_with_and
 from ...model.cluster.resources import Guest
 from ...model.ha.manager import MOVING
 from ...model.ha.timing import HA_NOTICES_S
 from ...model.records.record import FAILBACK_OFF, MAINTENANCE_MODE, merge_recorded_guests
 from ...model.state import ClusterState
 from ...planning.guest_actions import guest_rows
-from ...planning.ha_returns import objection_to_balancing, objections_to_returns
+from ...planning.ha_returns import (
+    first_fault,
+    guests_of_balancer,
+    limits_ignored_by_returns,
+    objections_to_returns,
+    starts_in_maintenance,
+)
 from ...planning.loans.kinds import KINDS
 from ...planning.loans.loan import Loan, loans_of_kind
 from ...planning.placement.affinity import Affinity
@@ -50,6 +58,8 @@ class WayBack:
     :ivar switch: the result of the switch, also of one that has failed; empty if there was none.
     :ivar returning: the guests that HA would bring back.
     :ivar left: a row for each of them that was left to HA, and has not come back.
+    :ivar findings: the warning about the limits that HA does not obey, if there is one.
+    :ivar switch_due: what the action has to know of a switch that is delegated to it.
     """
 
     work: DrainRecord
@@ -59,6 +69,8 @@ class WayBack:
     switch: dict[str, Any] = field(default_factory=dict)
     returning: Sequence[Guest] = ()
     left: list[dict[str, Any]] = field(default_factory=list)
+    findings: list[dict[str, Any]] = field(default_factory=list)
+    switch_due: dict[str, Any] = field(default_factory=dict)
 
     def end_maintenance(self, start_guests: Callable[[], object], *, gives_up: bool = False) -> None:
         """End the mode if the role has asked for that, and follow the guests that HA brings back.
@@ -85,13 +97,16 @@ class WayBack:
         self.returning = [guest for guest in now.returning_to(work.subject) if guest.hastate not in MOVING]
         wish = maintenance.MaintenanceRequest(work.subject, active=False, timeout=mode.timeout, asked_before=True)
         host = mode.shell(work.session, work.subject)
-        foreseen = maintenance.run(work.session, wish, host, check=True)
+        foreseen = mode.foresee(work.session, wish, host)
         held = self._hold_objected() if foreseen["changed"] else set()
         if self.check:
             self.switch, work.leaves_maintenance = foreseen, True
             for guest in self.returning:
                 if guest.sid not in held:
                     self.report.say(f"  {guest.label}  will be migrated back by HA")
+            return
+        if mode.is_delegated:
+            self.switch, self.switch_due = foreseen, {"active": False, "staying_away": sorted(held)}
             return
         switch = partial(self._switch_off, replace(wish, staying_away=frozenset(held)), host, start_guests)
         lender = Lender(work.records, work.require_lease, self.report, end_maintenance=switch)
@@ -106,6 +121,7 @@ class WayBack:
         actions = {vmid: action for vmid, action in actions.items() if vmid not in self.request.policy.exclude}
         result = result | {"node": node, "guests": guest_rows(self.returning, actions)}
         result["left"] = [*result.get("left", ()), *self.left]
+        result["findings"] = [*self.findings, *result.get("findings", ())]
         return with_switch(result, self.switch, self.report, returning=True)
 
     def failback_to_keep(self) -> dict[Loan, str]:
@@ -120,13 +136,24 @@ class WayBack:
         guests = {loan: guest for loan in loans if (guest := now.guest(loan.subject))}
         away = [guest for guest in guests.values() if guest.running and guest.node != work.subject]
         drawn_back = [guest for guest in away if work.subject in now.preferred_nodes(guest)]
-        objections = self._objections(self._read_state(drawn_back), drawn_back)
+        state = self._read_state(drawn_back)
+        objections = self._objections(state, drawn_back)
+        for vmid, options in limits_ignored_by_returns(state, drawn_back, self.request.policy).items():
+            objections.setdefault(vmid, f"HA would not obey {join_with_and(options)}")
         setting_of = partial(KINDS[FAILBACK_OFF].setting_of, now=now)
         reasons = {}
         for loan, guest in guests.items():
             if why := objections.get(guest.vmid):
                 reasons[setting_of(loan)] = f"HA must not migrate {guest.label} back to {work.subject} now: {why}."
         return {loan: reasons[setting_of(loan)] for loan in loans if setting_of(loan) in reasons}
+
+    def unsafe_to_start(self, guests: Sequence[Guest]) -> list[Guest]:
+        """Return those of the stopped guests that HA would migrate at once, because their node stays in the mode."""
+        managed = [guest for guest in guests if guest.managed and guest.node == self.work.subject]
+        if not managed:
+            return []
+        state = self._read_state(managed)
+        return [guest for guest in managed if not starts_in_maintenance(state, guest, self.request.policy.judge.accept)]
 
     def _await_node(self, mode: ModeOptions) -> None:
         """Wait for a node that reboots. It cannot be checked before."""
@@ -156,27 +183,42 @@ class WayBack:
     def _objections(self, state: ClusterState, guests: Sequence[Guest]) -> dict[int, str]:
         if not guests:
             return {}
-        work, move = self.work, self.request.move
+        work = self.work
         self.request = resolve_guests(work.session, self.request)
         policy = self.request.policy.with_debts(work.record.homes, work.record.changes)
-        options = {
-            "max_pause": move.max_pause,
-            "with_conntrack_state": move.conntrack_if_supported or move.with_conntrack_state,
-        }
-        return objections_to_returns(state, work.subject, guests, policy, [name for name in options if options[name]])
+        return objections_to_returns(state, work.subject, guests, policy)
+
+    def _require_fit_for_balancer(self, state: ClusterState) -> None:
+        """:raises Blocked: HA's balancer may send a guest to the node that cannot start there."""
+        if state.options is None or not state.options.auto_rebalance:
+            return
+        session, node = self.work.session, self.work.subject
+        guests = guests_of_balancer(state, node, session.retry(partial(read.exempt_from_balancer, session)))
+        if not all(state.config(guest.vmid) for guest in guests):
+            state = self._read_state(guests)
+        if fault := first_fault(state, node, guests, self.request.policy.judge.accept):
+            raise Blocked(f"{node} stays in maintenance mode, because HA's balancer would use it: {fault}.")
+
+    def _warn_of_limits(self, state: ClusterState, guests: Sequence[Guest]) -> None:
+        """Name the limits that do not hold for the guests that are left to HA."""
+        ignored = limits_ignored_by_returns(state, guests, self.request.policy)
+        if ignored and IGNORED.id not in self.request.policy.judge.accept:
+            labels = [guest.label for guest in guests if guest.vmid in ignored]
+            options = sorted(set[str]().union(*ignored.values()))
+            self.findings = [ignored_limits_finding(labels, options).as_dict()]
+            self.report.findings(self.findings)
 
     def _hold_objected(self) -> set[str]:
-        """Borrow the failback of the guests that HA must not bring back by itself, and return their resource IDs."""
+        """Borrow the failback of the guests that HA should not bring back by itself, and return their resource IDs.
+
+        Where it cannot be borrowed, only harm refuses the return. A limit that HA does not obey is a warning.
+        """
         work, node = self.work, self.work.subject
         state = self._read_state(self.returning)
-        managed = [guest for guest in state.guests if guest.managed and guest.running]
-        is_balanced = state.options is not None and state.options.auto_rebalance
-        if is_balanced and not all(state.config(guest.vmid) for guest in managed):
-            state = self._read_state(managed)
-        if fault := objection_to_balancing(state, node, self.request.policy.judge.accept):
-            raise Blocked(f"{node} stays in maintenance mode, because HA's balancer would use it: {fault}.")
+        self._require_fit_for_balancer(state)
         objections = self._objections(state, self.returning)
-        objected = [guest for guest in self.returning if guest.vmid in objections]
+        limited = limits_ignored_by_returns(state, self.returning, self.request.policy)
+        objected = [guest for guest in self.returning if guest.vmid in objections or guest.vmid in limited]
         if not objected:
             return set()
         may_borrow = may_borrow_failback(work.session)
@@ -185,14 +227,16 @@ class WayBack:
             loans = failback_loans(work.session, [guest.sid for guest in objected])
         held = {loan.subject for loan in loans}
         for guest in objected:
-            if guest.sid not in held:
+            if guest.sid in held:
+                self.report.say(f"  {guest.label}  is not left to HA: its failback is off until it has returned")
+            elif guest.vmid in objections:
                 other_way = "" if may_borrow else ", or give the token the feature ha, so that it can turn failback off"
                 raise Blocked(
                     f"{node} stays in maintenance mode, because HA would migrate {guest.label} back:"
                     f" {objections[guest.vmid]}. Fix or omit that{other_way}."
                 )
-            self.report.say(f"  {guest.label}  is not left to HA: its failback is off until it has returned")
-        if not self.check:
+        self._warn_of_limits(state, [guest for guest in self.returning if guest.sid not in held])
+        if loans and not self.check:
             # A request takes stopped partners along too.
             affinity = Affinity.of(state)
             vmids = {vmid for guest in self.returning if guest.sid in held for vmid in affinity.unit(guest.vmid)}

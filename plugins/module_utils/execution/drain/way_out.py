@@ -7,38 +7,56 @@ What HA was asked to migrate stays where it was sent, and what it migrates for t
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
+from functools import cache, partial
 from typing import Any
 
-from ...api.errors import Blocked, MobilityError
+from ...api.errors import MobilityError
 from ...api.session import Session
-from ...model.records.record import MAINTENANCE_MODE
-from ...planning.loans.loan import Loan
-from ...planning.placement.plan import Fate
+from ...common.ignoring import ignoring
+from ...model.records.record import FAILBACK_OFF
+from ...planning.loans.loan import loans_of_kind
+from ...planning.placement.plan import Fate, parse_plan
 from ...planning.placement.policy import Pinned
-from ...work.record import Records
 from ...work.report import Report
 from ..executor import maintenance
+from ..executor.safe_switch import require_safe_switch
 from ..guest.closing import take_closing_look
-from ..loans.surroundings import read_surroundings
 from ..node.host import Host
 from . import drain
 from .maintenance_mode import with_switch
-from .request import DrainRequest, ModeOptions
+from .prepare import resolve_guests
+from .record import DrainRecord
+from .request import DrainRequest
 
 
 def leave_service(session: Session, request: DrainRequest, report: Report, *, check: bool) -> dict[str, Any]:
     """Drain the node, turn maintenance mode on if the role wants that, and return the result of both."""
     mode = request.mode
-    if mode is None or not _uses_mode(session, request, mode):
+    if mode is None:
         return drain.run(session, request, report, check=check)
-    wish = maintenance.MaintenanceRequest(request.node, active=True, timeout=mode.timeout)
+    wish = maintenance.MaintenanceRequest(request.node, active=True, timeout=mode.timeout, drain_precedes=True)
     host = mode.shell(session, request.node)
-    foreseen = maintenance.run(session, wish, host, check=True)
+    foresee = cache(partial(mode.foresee, session, wish, host))
+    uses_mode = _suits_mode(session, request, foresee) if mode.wanted is None else mode.wanted
+    if not uses_mode:
+        return drain.run(session, request, report, check=check)
+    foreseen = foresee()
     result = drain.run(session, replace(request, maintenance=True), report, check=check)
-    _require_kept_data_safe(session, request, result)
     if check:
+        running = {row["vmid"] for row in result["left"] if row.get("fate") != Fate.STOP.value}
+        require_safe_switch(session, request.node, active=True, among=running.union(result["maintenance"]))
         return result | {"changed": result["changed"] or foreseen["changed"]}
+    if mode.is_delegated:
+        return result | {"switch_due": {"active": True}}
+    return turn_mode_on(session, wish, host, result, report)
+
+
+def turn_mode_on(
+    session: Session, wish: maintenance.MaintenanceRequest, host: Host | None, result: dict[str, Any], report: Report
+) -> dict[str, Any]:
+    """Turn maintenance mode on after a drain, and return the drain's result with what HA has migrated."""
     try:
         switch = maintenance.run(session, wish, host, report=report)
     except MobilityError as error:
@@ -48,31 +66,9 @@ def leave_service(session: Session, request: DrainRequest, report: Report, *, ch
         error.details |= with_switch(result, {"switched": False} | error.details, report, returning=False)
         raise
     result = with_switch(result, switch, report, returning=False)
-    if stuck := _still_running(session, request.node, switch):
+    if stuck := _still_running(session, wish.node, switch):
         result |= {"empty": False, "in_the_way": list(dict.fromkeys([*result["in_the_way"], *stuck]))}
     return result
-
-
-def _require_kept_data_safe(session: Session, request: DrainRequest, result: dict[str, Any]) -> None:
-    """Refuse the mode if HA could take a guest that the drain leaves over data that a recovery keeps.
-
-    :raises Blocked: it could.
-    """
-    left = {row["vmid"] for row in result["left"] if row.get("fate") != Fate.STOP.value}.union(result["maintenance"])
-    if not left:
-        return
-    now = read_surroundings(Records(session, place=request.record), [Loan(MAINTENANCE_MODE, request.node)])
-    for guest in now.seen.guests:
-        is_exposed = guest.vmid in left and guest.managed and guest.running
-        if not is_exposed:
-            continue
-        for node in now.kept_elsewhere(guest):
-            if node in now.online:
-                raise Blocked(
-                    f"In maintenance mode, HA could migrate {guest.label} to {node}, over the data that its recovery"
-                    f" keeps. End that recovery first, or set maintenance=false.",
-                    **result,
-                )
 
 
 def _still_running(session: Session, node: str, switch: dict[str, Any]) -> list[str]:
@@ -82,18 +78,36 @@ def _still_running(session: Session, node: str, switch: dict[str, Any]) -> list[
     return [guest.label for guest in guests if guest.sid in sids and guest.node == node and guest.running]
 
 
-def _uses_mode(session: Session, request: DrainRequest, mode: ModeOptions) -> bool:
-    """Return what the user wants, or else whether ``pinned=auto`` needs the mode to empty the node."""
-    if mode.wanted is not None:
-        return mode.wanted
+def _suits_mode(session: Session, request: DrainRequest, foresee: Callable[[], object]) -> bool:
+    """Return whether ``pinned=auto`` needs the mode to empty the node, or can use it to keep the node empty.
+
+    :param foresee: raises if the mode cannot be switched.
+    """
     if request.policy.pinned is not Pinned.AUTO or not request.require_empty:
         return False
     try:
         trial = drain.run(session, request, check=True)
     except MobilityError as refusal:
         # The drain itself reports a refusal that the mode does not lift.
-        trial = refusal.details
-    return bool(trial.get("maintenance"))
+        return bool(refusal.details.get("maintenance"))
+    if trial["maintenance"]:
+        return True
+    if not _borrows_failback(session, request, trial):
+        return False
+    with ignoring(MobilityError):
+        # The mode must not migrate an excluded guest.
+        resolve_guests(session, replace(request, maintenance=True))
+        foresee()
+        return True
+    return False
+
+
+def _borrows_failback(session: Session, request: DrainRequest, trial: dict[str, Any]) -> bool:
+    """Return whether the drain takes guests from their preferred node, to which HA's balancer would bring them back."""
+    if any(move.steered for move in parse_plan(trial["plan"]).moves):
+        return True
+    with DrainRecord(session, request) as work:
+        return bool(loans_of_kind(work.record, FAILBACK_OFF))
 
 
 def _switch_off(session: Session, wish: maintenance.MaintenanceRequest, host: Host | None, report: Report) -> str:

@@ -35,9 +35,10 @@ from ...work.engine import wait
 from ...work.report import SILENT, Report
 from ..guest.closing import close_run
 from ..node.host import Host, fall_back_to_shell
-from ..node.identity import cluster_and_account
+from ..node.identity import describe_node
 from ..rights import read_rights, require_privileges
 from .ha_moves import HaMoves
+from .safe_switch import require_safe_switch
 
 POLL = 1.0
 TAKING_BACK = 180.0
@@ -60,6 +61,7 @@ class MaintenanceRequest:
     :ivar accepts_deaths: whether live moves go on, however many VMs die.
     :ivar accepts_failed_guests: whether a guest that fails after its move is only a warning.
     :ivar staying_away: the services whose failback the caller has turned off, so that they do not come back.
+    :ivar drain_precedes: whether check mode foresees a switch before which the guests will leave.
     """
 
     node: str
@@ -71,6 +73,7 @@ class MaintenanceRequest:
     accepts_deaths: bool = False
     accepts_failed_guests: bool = False
     staying_away: frozenset[str] = frozenset()
+    drain_precedes: bool = False
 
 
 def run(
@@ -94,6 +97,8 @@ def run(
         needed = before.queued or before.requested
     if needed:
         _require_switchable(before, request.active)
+        if not (check and request.drain_precedes):
+            require_safe_switch(session, request.node, active=request.active)
         _switch(session, request, host, check)
     now, moves = before, HaMoves(session, report, request.accepts_deaths)
     if request.wait and not check and (needed or before.switched_on or before.arriving):
@@ -258,7 +263,7 @@ def _switch(session: Session, request: MaintenanceRequest, host: Host | None, ch
     except NotImplementedByRelease as refusal:
         command = f"ha-manager crm-command node-maintenance {mode} {request.node}"
         if host is None:
-            refusal.details["needs_shell_for"] = cluster_and_account(session)
+            refusal.details["needs_shell_for"] = describe_node(session, request.node)
         fall_back_to_shell(refusal, session, host, "" if check else command)
     except MaybeSent:
         # The status of the HA manager shows whether the request has arrived.

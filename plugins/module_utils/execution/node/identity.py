@@ -30,11 +30,12 @@ def ca_fingerprint(certificates: Iterable[Mapping[str, Any]] | None) -> str | No
     return next((str(row["fingerprint"]) for row in certificates or () if row["filename"] == "pve-root-ca.pem"), None)
 
 
-def cluster_and_account(session: Session) -> str | None:
-    """Return text that is the same for two sessions of one account in one cluster; None if that is unknown."""
+def describe_node(session: Session, node: str) -> dict[str, str] | None:
+    """Return what another machine needs to find a node: its name, its address and its cluster's CA. None if unknown."""
     with ignoring(ApiError):
+        addresses = {row["id"]: row.get("ip") for row in session.get("/cluster/status")}
         if fingerprint := ca_fingerprint(session.get(CERTIFICATES)):
-            return f"{fingerprint} {session.connection.user}!{session.connection.token_name or ''}"
+            return {"node": node, "address": addresses.get(f"node/{node}") or node, "ca": fingerprint}
     return None
 
 

@@ -56,6 +56,17 @@ JudgeReplicas = Callable[[Session, Collection[str]], Iterable[Finding]]
 
 
 @dataclass(frozen=True, slots=True)
+class OpenDrain:
+    """A drain that has not returned its node.
+
+    :ivar is_away: whether the node is out of service. After a plain drain, plays may go on without a return.
+    """
+
+    remedy: str
+    is_away: bool
+
+
+@dataclass(frozen=True, slots=True)
 class ReadyRequest:
     """What has to be true of the cluster, and of a node that is to be back.
 
@@ -69,6 +80,7 @@ class ReadyRequest:
     :ivar spare: nodes that the user keeps off, or in maintenance mode.
     :ivar first_runs: whether the first run of a replication job has to end. A restart would make it begin again.
     :ivar accept_option: how the user accepts a check, for remedies.
+    :ivar read_drains: returns the open drains by node. An upgrade judges other work itself, and has none.
     """
 
     node: str | None = None
@@ -83,6 +95,7 @@ class ReadyRequest:
     spare: frozenset[str] = frozenset()
     first_runs: bool = False
     accept_option: str = "accept"
+    read_drains: Callable[[Session], Mapping[str, OpenDrain]] | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,6 +138,7 @@ class ClusterStatus:
     """
 
     problems: list[Problem] = field(default_factory=list)
+    warnings: list[str] = field(default_factory=list)
     time: int = 0
     version: str | None = None
     kernel: str | None = None
@@ -199,7 +213,7 @@ def run(
     passed = session.clock.monotonic() - began
     if not ready:
         raise _not_ready_error(wanted, seen, passed)
-    return _result(seen, passed)
+    return _result(seen, passed) | {"warnings": seen.warnings}
 
 
 def faults_of(session: Session, node: str) -> list[str]:
@@ -303,6 +317,8 @@ def _check_cluster(
         seen.problems += _quorum_problems(session, wanted, nodes, host)
     if "nodes" in wanted.checks or wanted.node is not None:
         seen.problems += _node_problems(session, wanted, nodes, set(online))
+    if "nodes" in wanted.checks:
+        _add_open_drains(session, wanted, nodes.keys() - wanted.without - wanted.spare - {wanted.node}, seen)
     local = next((str(row["name"]) for row in rows if row.get("local")), next(iter(nodes), ""))
     seen.time = cluster_time(session, local) or 0
     if "replication" in wanted.checks:
@@ -379,6 +395,22 @@ def _node_problems(session: Session, wanted: ReadyRequest, nodes: Iterable[str],
             remedy = "wait until its resource manager (pve-ha-lrm) is active again"
             # The manager notices a node that has joined in its next round.
             yield Problem("nodes", text, remedy, node=name, passes=state.node_state == "unknown")
+
+
+def _add_open_drains(session: Session, wanted: ReadyRequest, required: Collection[str], seen: ClusterStatus) -> None:
+    """Add the drains of nodes that have to be in service. They come first: they explain a maintenance mode."""
+    try:
+        drains = wanted.read_drains(session) if wanted.read_drains else {}
+    except ApiError as error:
+        seen.problems.append(_unknown_problem("nodes", "whether a node is drained", error))
+        return
+    out_of_service = {problem.node for problem in seen.problems if problem.check == "nodes"}
+    for name in sorted(drains.keys() & required, key=natural_sort_key):
+        if drains[name].is_away or name in out_of_service:
+            remedy = f"{drains[name].remedy}. To spare both nodes on purpose, add {name} to without"
+            seen.problems.insert(0, Problem("nodes", f"the drain of {name} is not finished", remedy, node=name))
+        else:
+            seen.warnings.append(f"{name} was drained, and has not returned to service. See pve.mobility.status.")
 
 
 def _ha_group_problems(session: Session, nodes: Iterable[str]) -> Iterator[Problem]:

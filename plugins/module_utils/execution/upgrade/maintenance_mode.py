@@ -23,6 +23,7 @@ def set_maintenance(run: UpgradeRun, name: str, active: bool, *, wait: bool = Tr
         wait=wait,
         timeout=run.request.maintenance_timeout,
         restart_follows=True,
+        drain_precedes=True,
         asked_before=run.progress.nodes[name].maintenance,
         accepts_deaths=LIVE_MOVES_KILL in (run.request.options.get("accept") or ()),
         accepts_failed_guests=GUESTS_CHECK in run.request.accept_checks,

@@ -101,7 +101,7 @@ class Move:
     :ivar pending: the keys of the pending changes that its restart applies.
     :ivar killed_after: the seconds after which HA kills the guest if it has not shut down; 0 if HA does not.
     :ivar boot: the seconds after its start for which a guest counts as down, unless it is seen to serve.
-    :ivar steered: whether the guest's failback is turned off for the move, because maintenance mode cannot be used.
+    :ivar steered: whether the guest's failback is turned off for the move, so that it needs no maintenance mode.
     :ivar reason: why this target was chosen. It is for the trace, and is not saved.
     """
 

@@ -65,6 +65,8 @@ class Policy:
     :ivar plain_reboot: whether the nodes that are emptied get an ordinary reboot: for no major release, and without the
         user's own hook. With :attr:`stops_late`, they then shut down the guests that stay by themselves.
     :ivar steers: whether the work may borrow failback. An upgrade then borrows HA's balancer too.
+    :ivar prefers_mode: whether failback is only borrowed for guests that maintenance mode cannot take. Direct callers
+        of the module ``drain`` rely on that mode to bring their guests back.
     """
 
     judge: Options = field(default_factory=Options)
@@ -86,6 +88,7 @@ class Policy:
     upgrading: bool = False
     plain_reboot: bool = False
     steers: bool = False
+    prefers_mode: bool = False
 
     @property
     def stops_late(self) -> bool:

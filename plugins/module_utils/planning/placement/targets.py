@@ -656,21 +656,13 @@ class TargetSearch:
         return self._how_to_move(unit) is How.REQUEST or self._may_steer(unit)
 
     def steer(self) -> None:
-        """Let guests with a preferred node migrate on request where maintenance mode cannot take them.
-
-        That is so if an HA-managed guest runs on until the reboot, which it would migrate too. It is also so if HA
-        might choose an unfit target, or would only bring one of two partners back.
-        """
-        running = (item.guest for item in self.held.values() if is_running(item.guest))
-        keeps_ha_guest = self.policy.upgrading and any(map(self.state.managed, running))
+        """Let guests with a preferred node migrate on request, because maintenance mode obeys none of our limits."""
         left_to_ha = (item.guest.vmid for item in self.placed.values() if item.how is How.MAINTENANCE)
         units = list(filter(self._may_steer, dict.fromkeys(map(self._unit, sorted(left_to_ha)))))
         groups: set[str] = set()
         for unit in units:
             items = self._undo_unit(unit)
-            vmids = {guest.vmid for guest in unit if self.state.managed(guest)}
-            suits_mode = vmids <= self.affinity.failback and vmids.isdisjoint(self.off_preference)
-            if keeps_ha_guest or not suits_mode or not self._may_ha_choose(unit, [], TargetRefusals(unit)):
+            if not (self.policy.prefers_mode and self._suits_mode(unit)):
                 items = [item.as_steered() for item in items]
                 groups |= self._ha_groups(unit)
             self._commit_placement(items, ())
@@ -680,6 +672,12 @@ class TargetSearch:
         for unit in dict.fromkeys(map(self._unit, sorted(self.placed))):
             if unit[0].node in self.sources and groups & self._ha_groups(unit) and self._may_steer(unit):
                 self._commit_placement([item.as_steered() for item in self._undo_unit(unit)], ())
+
+    def _suits_mode(self, unit: tuple[Guest, ...]) -> bool:
+        """Return whether maintenance mode would choose a fit target for the guests, and bring all of them back."""
+        vmids = {guest.vmid for guest in unit if self.state.managed(guest)}
+        all_return = vmids <= self.affinity.failback and vmids.isdisjoint(self.off_preference)
+        return all_return and self._may_ha_choose(unit, [], TargetRefusals(unit))
 
     def _undo_unit(self, unit: tuple[Guest, ...]) -> list[PlacedGuest]:
         return [self.undo_placement(guest.vmid) for guest in unit if guest.vmid in self.placed]
