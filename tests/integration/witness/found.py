@@ -50,10 +50,10 @@ FOUND = (
     # A container is migrated while its node shuts it down for a reboot, and stays off.
     "apply/delete:storage.tank/reboot/nobody",
     # HA keeps the maintenance mode of a node that it has fenced.
-    "drain-auto/sh:maintenance-on/source-network/abandon",
+    "drain-mode/sh:maintenance-on/source-network/abandon",
     # The switch of the mode is called done although HA has not migrated the guest.
-    "drain-auto/sh:maintenance-on/shutdown/repeat",
-    "return-auto/sh:maintenance-off/target-*/repeat",
+    "drain-mode/sh:maintenance-on/shutdown/repeat",
+    "return-mode/sh:maintenance-off/target-*/repeat",
     # A repeated migration ends before HA has started the container.
     "migrate-restart/wait:201.vzshutdown/dies/repeat",
     # Whether HA gets stuck in a reboot depends on the other guests that the node still has to shut down.

@@ -11,8 +11,10 @@ def drain_node(controller, state, maintenance=None, **options):
         flags = [flag["kind"] for work in controller.module("status_info")["work"] for flag in work["flags"]]
         if "maintenance" in flags:
             controller.module("node_maintenance", node=SOURCE, state="inactive", timeout="5m")
-        controller.module("drain", node=SOURCE, state=state)
+        controller.module("drain", node=SOURCE, state=state, **options)
         return
+    if maintenance:
+        controller.module("node_maintenance", node=SOURCE, check=True)
     try:
         result = controller.module("drain", node=SOURCE, maintenance=bool(maintenance), **options)
     except Failed as failure:

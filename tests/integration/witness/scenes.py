@@ -88,8 +88,8 @@ def upgrade(**variables):
     return lambda controller: controller.upgrade(pinned="auto", homing="end", **patience, **variables)
 
 
-def drain_node(controller, maintenance=None):
-    controller.drain_node("drained", maintenance, pinned="auto", require_empty=True)
+def drain_node(controller, maintenance=None, pinned="auto"):
+    controller.drain_node("drained", maintenance, pinned=pinned, require_empty=True)
 
 
 def end_drain(state, controller):
@@ -150,6 +150,7 @@ SCENES = (
     *draining("stop", drain_node, PLAIN, DEVICE),
     *draining("maintenance", partial(drain_node, maintenance=True), HA_VM, PREFERS),
     *draining("auto", drain_node, FAILS_BACK),
+    *draining("mode", partial(drain_node, maintenance=True, pinned="fail"), FAILS_BACK),
     Scene(
         "drain_storage",
         cluster(HA_VM, CONTAINER),

@@ -11,12 +11,23 @@ from tools.sample import sample
 
 pytestmark = [pytest.mark.own_lab, pytest.mark.always]
 
-RUNS = list(dict.fromkeys([*DRAWN, *((seed, work) for seed in range(40) for work in WORK)]))
+FOUND = [(seed, work, "root") for seed, work in DRAWN]
+RUNS = [*FOUND, *((seed, work, None) for seed in range(40) for work in WORK)]
 
 
-@pytest.mark.parametrize(("seed", "work"), sample(RUNS, 16, always=list(DRAWN)))
-def test_no_run_is_wrong(seed, work):
-    journey = Journey(draw(seed), seed)
+@pytest.mark.parametrize(("seed", "work", "login"), sample(RUNS, 16, always=FOUND))
+def test_no_run_is_wrong(seed, work, login):
+    journey = Journey(draw(seed), seed, login=login)
     assert journey.play(work) == []
-    # A guest may have no target, and only an upgrade pauses the rebalancing at a start.
-    assert work == "migrate" or not journey.refusal or (work == "drain" and "(ha-rebalance)" in journey.refusal)
+    # A guest may have no target.
+    if journey.refusal and work != "migrate":
+        assert work == "drain" and any(cause in journey.refusal for cause in causes_of_refusals(journey.login))
+
+
+def causes_of_refusals(login):
+    # Only an upgrade pauses the rebalancing at a start.
+    yield "(ha-rebalance)"
+    if login.features and "ha" not in login.features:
+        yield "lacks the feature ha"
+    if not login.has_ssh:
+        yield "No API host runs pve-manager 9.2.33"
