@@ -17,6 +17,7 @@ description:
     exactly one active address in it, and it must not be the corosync link.
   - Changes go through the newest of the API hosts, which must run Proxmox VE 9.0 or newer. The module refuses to write
     if the cluster has a newer node, because an older node would erase options that it does not know.
+  - While a recovery keeps the old disks of an HA-managed guest, it does not turn HA's balancer on, and warns instead.
 notes:
   - The finding C(release-unproven) means that an offline node may run a newer release than every API host, so that
     the change might remove options that only that node knows.

@@ -18,6 +18,7 @@ description:
   - It follows each of these migrations. If a migration fails three times with the same cause, or two VMs crash after
     their live migrations, the task fails with the cause. It then takes its own switch back, because only that ends the
     attempts of the HA manager, which keep a container off.
+  - It refuses a switch after which HA could migrate a guest over the old disks that a recovery keeps.
   - Guests that are not HA-managed and stopped services stay on the node.
   - The API can change maintenance mode if an API host runs pve-manager 9.2.33 or newer. If none does, C(ha-manager) is
     run as root on the host of the task, which must be a node of the cluster. Use C(delegate_to) for that. Ansible does

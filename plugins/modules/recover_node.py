@@ -13,6 +13,7 @@ version_added: 1.0.0
 description:
   - Starts the VMs and containers that HA does not recover, from their replicas or from shared storage. Each goes to the
     node with the newest complete copy that it can start from. Check mode shows what each would lose.
+  - It then waits for the guests that HA recovers, and holds their replication to the dead node too.
   - A guest that HA has put on a node without its disks is brought to a node that has them, also when the node is back.
   - Nothing else is recovered without O(powered_off), or while the node shows a sign of life. Never run it
     automatically; for that, use HA, with a QDevice if there are two nodes.

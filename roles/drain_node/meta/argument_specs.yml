@@ -117,7 +117,8 @@ argument_specs:
         description:
           - Whether to turn on HA maintenance mode when the node is empty, so that the HA manager migrates nothing back to
             it. Uses the API from pve-manager 9.2.33 on. Older clusters require SSH access to O(drain_node_host).
-          - If it is not set, O(drain_node_pinned=auto) turns the mode on if it leaves a guest's migration to HA.
+          - If it is not set, O(drain_node_pinned=auto) turns the mode on if an HA rule prefers the node for a guest that
+            leaves. A drain that has turned that guest's failback off does without the mode if it cannot switch it.
         type: bool
       drain_node_host:
         description: Inventory host where C(ha-manager) is run as root if the API cannot change maintenance mode. Any
