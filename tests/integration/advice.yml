@@ -93,6 +93,9 @@ compat/pvesh.py:
   pvesh get: sent
 execution/drain/earlier_moves.py:
   ha-manager status: looks
+execution/drain/unfinished.py:
+  ansible-playbook pve.mobility.evacuate_node:
+    drain/test_unfinished::test_an_interrupted_drain_stops_the_next_node_until_it_is_finished_as_advised
 execution/drain/way_back.py:
   ha-manager status: looks
 execution/drain/restore.py:

@@ -117,7 +117,7 @@ def test_an_upgrade_names_the_cause_and_leaves_the_container_running(start):
     lab = cluster(start, release="9.1")
     failing(lab, "vzmigrate")
     error = job(lab).run().error
-    assert "has failed 3 times to migrate 201 dns" in error and NO_KEY in error
+    assert "The migration of 201 dns" in error and NO_KEY in error
     assert runs(lab, 201) and not in_maintenance(lab)
 
 

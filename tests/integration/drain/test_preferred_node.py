@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A guest that an HA rule brings back to its node only leaves in maintenance mode."""
+"""A guest that an HA rule brings back to its node only leaves in maintenance mode, or without its failback."""
 
 import json
 
@@ -36,7 +36,7 @@ def test_auto_uses_maintenance_mode_only_where_it_is_needed(guest_stays):
         assert [row["status"] for row in lab.api("/nodes/pve1/qemu")] == ["running", "running"]
 
 
-@pytest.mark.parametrize("options", [{}, {"pinned": "auto", "maintenance": "no"}], ids=str)
+@pytest.mark.parametrize("options", [{}, {"maintenance": "no"}], ids=str)
 def test_the_playbook_refuses_before_it_moves_a_guest(options):
     with running_lab(CLUSTER) as lab:
         said = play("pve.mobility.evacuate_node", lab, variables={"node": "pve1", **options})

@@ -6,9 +6,10 @@ import pytest
 
 from tests.helpers.by_token import succeeds
 from tests.helpers.client import Lab
-from tests.helpers.ha_rules import PARTNERS, places, tasks, without_failback
+from tests.helpers.ha_rules import PARTNERS, places, prefers, tasks, without_failback
 from tests.helpers.upgrade_job import Job
 from tests.helpers.wire import connected, scratch
+from tests.integration.witness.limits import most_at_once
 
 DONGLE = {"usb0": "host=1234:5678"}
 
@@ -44,13 +45,20 @@ def test_a_partner_that_inherits_the_preference_is_held_too():
 
 
 @pytest.mark.parametrize(("running", "stopped"), [(100, 101), (101, 100)])
-def test_no_migration_is_planned_for_a_stopped_partner_that_ha_leaves(running, stopped):
+def test_a_stopped_partner_leaves_and_returns_as_planned(running, stopped):
     guests = {running: {}, stopped: {"ha": {"state": "stopped"}, "running": False}}
     lab = start(guests, {"rules": PARTNERS})
     job = upgrade(lab, nodes=[])
     assert job.error == "" and places(lab) == {running: "pve1"}
-    assert [move.guest for move in job.planned.moves] == [running, running]
-    assert len(tasks(lab, "qmigrate")) == 2
+    assert [move.guest for move in job.planned.moves] == [100, 101, 100, 101]
+    assert len(tasks(lab, "qmigrate")) == 4 and lab.cluster.guest(stopped).node == "pve1"
+
+
+def test_guests_with_a_preferred_node_take_turns():
+    lab = start({100: {}, 101: {}, 102: {}}, {"rules": {"home": prefers("vm:100,vm:101,vm:102")}})
+    assert upgrade(lab, parallel=1, parallel_target=1).error == ""
+    assert most_at_once(lab.cluster, lambda _task: "cluster") == 1
+    assert set(places(lab).values()) == {"pve1"} and without_failback(lab) == []
 
 
 @pytest.mark.parametrize("running", [True, False])

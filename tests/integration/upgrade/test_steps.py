@@ -266,11 +266,12 @@ def test_the_privileges_of_the_feature_are_enough(start, monkeypatch, lacking):
     assert_finished(lab, before)
 
 
-def test_a_guest_that_maintenance_mode_moves_is_reported_as_moved(start):
+def test_a_guest_with_a_preferred_node_is_reported_as_moved(start):
     lab = start()
     lab.post("/cluster/ha/rules", {"rule": "home", "type": "node-affinity", "resources": "vm:100", "nodes": "pve1"})
     lab.advance(30)
-    (node,) = job(lab, nodes=["pve1"]).succeed().report["nodes"]
+    node, way_home = job(lab, nodes=["pve1"]).succeed().report["nodes"]
+    assert [move["vmid"] for move in way_home["moves"]] == [100]
     assert {move["vmid"] for move in node["moves"] if move["state"] == "moved"} == {100, 200}
     assert ([item["vmid"] for item in node["left"]], places(lab)[100]) == ([101], "pve1")
 

@@ -69,11 +69,6 @@ def with_moves_of_ha(drain: Result, switches: Sequence[Result], *, returning: bo
             own.append(move)
     if returning:
         return result | {"moves": [*by_ha.values(), *own]}
-    for move in own:
-        # HA lists a requested migration for one more round, so the switch may have followed it too.
-        seen = by_ha.get(move["vmid"], {})
-        if move["state"] == seen.get("state") == "moved" and move["target"] == seen["target"]:
-            del by_ha[move["vmid"]]
     gone = {vmid for vmid, move in by_ha.items() if move["state"] == "moved"}
     result["moves"] = [*own, *by_ha.values()]
     result["left"] = [row for row in result["left"] if row["vmid"] not in gone]

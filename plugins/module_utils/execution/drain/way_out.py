@@ -57,8 +57,9 @@ def turn_mode_on(
     session: Session, wish: maintenance.MaintenanceRequest, host: Host | None, result: dict[str, Any], report: Report
 ) -> dict[str, Any]:
     """Turn maintenance mode on after a drain, and return the drain's result with what HA has migrated."""
+    arrived = frozenset((row["vmid"], row["target"]) for row in result["moves"] if row["state"] == "moved")
     try:
-        switch = maintenance.run(session, wish, host, report=report)
+        switch = maintenance.run(session, replace(wish, arrived=arrived), host, report=report)
     except MobilityError as error:
         # After a switch that has worked, the guests would migrate once more, and a live migration has just killed one.
         if not error.details.get("switched"):

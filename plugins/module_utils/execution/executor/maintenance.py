@@ -61,6 +61,8 @@ class MaintenanceRequest:
     :ivar accepts_deaths: whether live moves go on, however many VMs die.
     :ivar accepts_failed_guests: whether a guest that fails after its move is only a warning.
     :ivar staying_away: the services whose failback the caller has turned off, so that they do not come back.
+    :ivar arrived: the VMIDs of the guests that the caller has migrated, each with its target. HA lists such a migration
+        for one more round.
     :ivar drain_precedes: whether check mode foresees a switch before which the guests will leave.
     """
 
@@ -73,6 +75,7 @@ class MaintenanceRequest:
     accepts_deaths: bool = False
     accepts_failed_guests: bool = False
     staying_away: frozenset[str] = frozenset()
+    arrived: frozenset[tuple[int, str]] = frozenset()
     drain_precedes: bool = False
 
 
@@ -298,7 +301,8 @@ def _await_switch(session: Session, request: MaintenanceRequest, until: float | 
         nonlocal seen, calm_since
         seen = None
         seen = _read_maintenance(session, request.node)
-        moves.look(seen.moving, [*seen.services, *seen.elsewhere])
+        moving = [item for item in seen.moving if (int(item.sid.partition(":")[2]), item.target) not in request.arrived]
+        moves.look(moving, [*seen.services, *seen.elsewhere])
         if moves.why_to_give_up:
             return True
         entered = seen.entered and (seen.node_state == "maintenance" or not request.restart_follows)
