@@ -62,7 +62,7 @@ def address_of(action: Action, host: str) -> str:
     return str(next((found[name] for name in _ADDRESSES if name in found), host))
 
 
-def _inventory_variables(action: Action, host: str) -> Mapping[str, Any]:
+def _inventory_variables(action: Action, host: str) -> dict[str, Any]:
     """Return the variables of a host. Ansible also delegates to a name that the inventory lacks."""
     hosts = action._vars["hostvars"]
     return hosts.raw_get(host) if host in hosts else {}
