@@ -362,7 +362,7 @@ HARMLESS = {
         "work/stores.py:delete DELETE rm",
     ),
     "A question, a simulation, a download, or the signal 0": (
-        "execution/move/prepare.py:_read_precondition migrate",
+        "execution/move/prepare.py:read_precondition migrate",
         "execution/packages/apt.py:download install",
         "execution/packages/apt.py:pending install",
         "execution/packages/apt.py:upgradable install",

@@ -83,7 +83,7 @@ SPARED = {
         "execution/datacenter/cluster_options.py:_write",
         "execution/drift/ha_placement.py:_write_ha_rule",
         "execution/loans/ha_rules.py:switch_rule",
-        "execution/move/prepare.py:_read_precondition",
+        "execution/move/prepare.py:read_precondition",
         "execution/recovery/ha.py:_end_tasks",
         "execution/remote/backup_jobs.py:end_exclusion",
         "execution/remote/belongings.py:_leave_ha",

@@ -5,8 +5,22 @@
 
 from __future__ import annotations
 
+from typing import Any
+
+from ..module_utils.execution.move.left_off import as_environment, left_off_in
 from ..plugin_utils.actions import ApiAction
+from ..plugin_utils.run_marks import read_note, write_note
 
 
 class ActionModule(ApiAction):
-    """It only connects to nodes to see whether a disk on ZFS would lose its encryption."""
+    """It only connects to nodes for checks that need a shell."""
+
+    def act(self) -> dict[str, Any]:
+        """Run the module with what other items and hosts of this task have left off."""
+        key = f"left off {self._task.get_path()} {self._api_hosts}"
+        if earlier := read_note(key).get("guests"):
+            self._task.environment = [*(self._task.environment or ()), as_environment(earlier)]
+        result = super().act()
+        if left_off := left_off_in(result):
+            write_note(key, {"guests": [*read_note(key).get("guests", ()), *left_off]})
+        return result

@@ -13,18 +13,25 @@ from typing import Any
 from ansible.utils.display import Display
 
 from ..module_utils.api.errors import Blocked, Invalid
-from ..module_utils.checks.finding import FAILS_ON
+from ..module_utils.api.session import Session
+from ..module_utils.checks.finding import FAILS_ON, Finding
 from ..module_utils.checks.judge import move_kinds
+from ..module_utils.checks.links import known_link_mbit
+from ..module_utils.checks.refusal import describe_causes, format_refusal
 from ..module_utils.common.quantity import and_more, format_short_list
 from ..module_utils.compat.preflight import scope_of
-from ..module_utils.execution.common_options import parse_check_options, unread_zfs
+from ..module_utils.execution.common_options import parse_check_options, unique_names, unread_zfs
+from ..module_utils.execution.executor.preflight import check_moves
+from ..module_utils.execution.snapshot.collect import SnapshotParts
+from ..module_utils.execution.snapshot.evidence import EARLIER_MOVES
 from ..module_utils.inputs.host_facts import old_code_by_node, port_speeds, zfs_by_node
 from ..module_utils.inputs.placement import build_placement, parse_placement
 from ..module_utils.model.snapshot import serialize_snapshot
 from ..module_utils.model.state import ClusterState
 from ..module_utils.model.storage.storage_types import ZFS
+from ..module_utils.planning.placement.estimate import Rates
 from ..module_utils.planning.placement.options import Options
-from ..module_utils.planning.preflight import PreflightVerdict, check_cluster, check_drain, check_move
+from ..module_utils.planning.preflight import PreflightVerdict, check_cluster, check_drain
 from ..plugin_utils import preflight_result, rules
 from ..plugin_utils.action import failed
 from ..plugin_utils.judging import JudgingAction
@@ -39,6 +46,19 @@ _NEEDS = {"move": ("guest", "target"), "drain": ("node",), "cluster": ()}
 class ActionModule(JudgingAction):
     """Judges, and shows what it found."""
 
+    def options(self) -> dict[str, Any]:
+        options = super().options()
+        # Ansible turns an empty text into a list with one.
+        return options | {name: list(unique_names(options[name])) for name in ("guest", "target")}
+
+    def parts_for_plan(self, options: Mapping[str, Any]) -> SnapshotParts | None:
+        parts, scope = super().parts_for_plan(options), scope_of(options)[0]
+        if parts is None or scope == "cluster":
+            return None
+        if scope == "drain":
+            return replace(parts, history=EARLIER_MOVES)
+        return parts
+
     def judged(self, options: dict[str, Any], state: ClusterState) -> dict[str, Any]:
         options["node_facts"] = zfs_by_node(options["host_facts"]) | (options["node_facts"] or {})
         state = replace(state, unknown=state.unknown + unread_zfs(options))
@@ -48,13 +68,17 @@ class ActionModule(JudgingAction):
         judge = parse_check_options(options, {*move_kinds(), *(rule.id for rule in own)})
         judge = replace(judge, placement=placement, port_speeds=port_speeds(options["host_facts"]))
         judge = replace(judge, old_code=old_code_by_node(options["host_facts"]))
-        verdict = _verdict(options, state, judge)
+        verdict = _verdict(options, state, judge, self._session)
         if own:
             plain = serialize_snapshot(state)
             verdict = verdict.with_more(found for rule in own for found in rule.findings(plain))
         who = {"by": getpass.getuser(), "note": options["accept_note"]}
         result: dict[str, Any] = self.with_commands(preflight_result.result(state, verdict, who))
         result["not_checked"] = _not_checked(options, state, has_asked="host_facts" in self._task.args)
+        if any(item.estimate.seconds for item in verdict.proposals):
+            result["not_checked"] += _assumptions(state, judge, is_saved=self._gathered is None)
+        for warning in verdict.warnings:
+            self.warn(warning)
         for text, colour in table.lines(result, WIDTH):
             self._report().say(text, colour)
         if options["report"]:
@@ -62,15 +86,34 @@ class ActionModule(JudgingAction):
             result["report"] = options["report"]
         blocking = [item for item in verdict.findings if verdict.counts(item, FAILS_ON[options["fail_on"]])]
         if blocking:
-            first = blocking[0]
-            about = result["names"].get(str(first.guest), "")
-            # Beside its subject in the table a message need not name the guest; alone it has to.
-            named = about in verdict.title or about in first.message
-            message = first.message if named else f"{about}: {first.message}"
-            result |= failed(
-                Blocked(f"{verdict.title}: {message} ({first.id}){and_more(len(blocking) - 1)}; {first.remedy}.")
-            )
+            named = [_with_guest_named(item, verdict.title, result["names"]) for item in blocking]
+            causes = describe_causes(named)
+            if scope_of(options)[0] != "move":
+                # The table above has all of them, and they may be hundreds.
+                causes = [f"{named[0].message} ({named[0].id}){and_more(len(named) - 1)}; {named[0].remedy}"]
+            result |= failed(Blocked(format_refusal(verdict.title, causes)))
         return result
+
+
+def _with_guest_named(finding: Finding, title: str, names: Mapping[str, str]) -> Finding:
+    """Beside its subject in the table a message need not name the guest; alone it has to."""
+    about = names.get(str(finding.guest), "")
+    if about in title or about in finding.message:
+        return finding
+    return replace(finding, message=f"{about}: {finding.message}")
+
+
+def _assumptions(state: ClusterState, judge: Options, *, is_saved: bool) -> list[str]:
+    """Return sentences on what was assumed about migrations, and what a run with SSH would read."""
+    sentences = []
+    if not known_link_mbit(state, judge.thresholds) and not Rates.of(state, judge.thresholds).observed:
+        sentences.append("The link speed was not read by SSH, so 10 Gbit/s is assumed. Set link_mbit in thresholds.")
+    if is_saved and any(storage.type == ZFS for storage in state.storages):
+        sentences.append(
+            "A cluster snapshot does not show ZFS encryption, snapshots of other tools, or the disks of replicas. They"
+            " are assumed not to block."
+        )
+    return sentences
 
 
 def _not_checked(options: Mapping[str, Any], state: ClusterState, *, has_asked: bool) -> list[str]:
@@ -93,7 +136,9 @@ def _not_checked(options: Mapping[str, Any], state: ClusterState, *, has_asked: 
     return [f"The datasets, snapshots and tools of ZFS were not checked on {where}. That needs SSH: {how}."]
 
 
-def _verdict(options: Mapping[str, Any], state: ClusterState, judge: Options) -> PreflightVerdict:
+def _verdict(
+    options: Mapping[str, Any], state: ClusterState, judge: Options, session: Session | None
+) -> PreflightVerdict:
     scope, ignored = scope_of(options)
     for sentence in ignored:
         Display().deprecated(sentence, version="2.0.0")
@@ -101,7 +146,8 @@ def _verdict(options: Mapping[str, Any], state: ClusterState, judge: Options) ->
     if missing:
         raise Invalid(f"scope: {scope} needs {' and '.join(missing)}.")
     if scope == "move":
-        return check_move(state, options["guest"], options["target"], options["mode"], judge)
+        guests, targets = options["guest"], options["target"]
+        return check_moves(state, guests, targets, judge, mode=options["mode"], eject=options["eject"], session=session)
     if scope == "drain":
         return check_drain(state, options["node"], tuple(options["targets"] or ()) or None, judge)
     return check_cluster(state, judge)

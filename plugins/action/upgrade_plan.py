@@ -19,6 +19,7 @@ from ..module_utils.inputs.files import parse_json, read_text, writing
 from ..module_utils.model.state import ClusterState
 from ..module_utils.planning.placement.home import terraform_warnings
 from ..module_utils.planning.placement.plan import Plan, parse_plan
+from ..module_utils.planning.placement.plan_findings import plan_findings
 from ..module_utils.planning.placement.refusal import plan_refusal_message
 from ..module_utils.planning.upgrade.planner import plan_upgrade
 from ..module_utils.planning.upgrade.shorter import suggest_stay
@@ -51,6 +52,7 @@ class ActionModule(JudgingAction):
         }
         for text, colour in plan_show.upgrade_lines(plain):
             self._report().say(text, colour)
+        self._report().findings(found.as_dict() for found in plan_findings(plan, plan.moves, state, policy))
         if suggestion := suggest_stay(state, policy, plan, {}):
             self._report().say(suggestion)
         if options["dest"]:

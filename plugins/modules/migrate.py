@@ -42,7 +42,9 @@ options:
         See R(Input, ansible_collections.pve.mobility.docsite.input).
       - With a list or a selector, RV(guests) has the result for each. A guest whose migration has failed is tried on
         the next node in O(target). After three have failed with the same error, no further migration starts.
-      - The first restart migration goes alone. While a guest is off after a failed one, no other is shut down.
+      - The first restart migration goes alone. While a guest is off after a failed one, no other is shut down,
+        also not by later items of a loop.
+      - If an option does not work for one of several guests, none of them is migrated.
     type: list
     aliases: [guests]
     elements: str
@@ -304,6 +306,10 @@ failure:
     leftovers: {description: Volumes left behind., type: list, elements: str, sample: []}
     halted: {description: VMs halted by a pool that the move has filled., type: list, elements: int, sample: [101]}
     cancelled: {description: Somebody else has stopped the migration's task., type: bool, sample: true}
+    shut_down:
+      description: The guest was shut down for a restart migration, and was not seen to run again.
+      type: bool
+      version_added: 1.9.0
     died: {description: The VM has not survived its live move., type: bool, sample: true}
     task:
       description: UPID of the task that failed.
@@ -316,10 +322,12 @@ failure:
       sample: ["TASK ERROR: migration aborted"]
 """
 
+from dataclasses import replace
 from typing import Any
 
 from ..module_utils.argument_spec import FINDINGS, spec
 from ..module_utils.execution.executor.migrate import choose_guests, migrate
+from ..module_utils.execution.move.left_off import left_off_from_environment
 from ..module_utils.execution.move.policy import WHOLE, parse_move_policy
 from ..module_utils.execution.move.request import from_options
 from ..module_utils.old_calls.handles import await_move
@@ -348,6 +356,7 @@ def work(call: Call) -> dict[str, Any]:
         return await_move(call)
     policy = parse_move_policy(call.params, parallel_in_all=True)
     request = from_options(call.params, call.session.connection)
+    request = replace(request, left_off=left_off_from_environment())
     guests = choose_guests(call.session, call.params["guest"])
     return migrate(call.session, guests, request, policy, call.report, check=call.check, wait=call.params["wait"])
 

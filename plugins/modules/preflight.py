@@ -32,7 +32,7 @@ options:
   scope:
     description:
       - What to check.
-      - V(move) checks a migration of O(guest) to O(target).
+      - V(move) checks the migration of O(guest) to O(target), and blocks what M(pve.mobility.migrate) would refuse.
       - V(drain) makes the plan by which M(pve.mobility.drain) drains O(node), and checks it. Guests that cannot leave
         block.
       - V(cluster) checks the whole cluster, whether each guest could leave its node, and where the guests of each node
@@ -41,15 +41,24 @@ options:
     type: str
     choices: [move, drain, cluster]
   guest:
-    description: With O(scope=move), ID or name of the guest.
-    type: str
+    description:
+      - With O(scope=move), the IDs or names of guests, or a selector, as in O(pve.mobility.migrate#module:guest).
+      - Several guests are counted together on their targets.
+    type: list
+    elements: str
   target:
-    description: With O(scope=move), the target node.
-    type: str
+    description: With O(scope=move), the target nodes, best first, as in O(pve.mobility.migrate#module:target).
+    type: list
+    elements: str
+  eject:
+    description: With O(scope=move), whether an ISO that the target lacks would be ejected first.
+    type: bool
+    default: false
+    version_added: 1.9.0
   target_storage:
     description:
       - Target storage for local disks, as in M(pve.mobility.migrate).
-      - Not used for HA-managed guests, because the HA manager ignores it.
+      - The HA manager ignores it. So it blocks the migration of an HA-managed guest, and a drain leaves it out for one.
     type: raw
   mode:
     description: With O(scope=move), how the guest would migrate. As in M(pve.mobility.migrate).
@@ -206,7 +215,7 @@ summary:
   type: dict
   sample: {block: 2, warn: 3, info: 1, accepted: 0, guests: 23, staying: 2}
 not_checked:
-  description: What an audit of the cluster has left out, because it has no shell on some nodes.
+  description: What was left out or assumed, for lack of a shell on some nodes, or because O(facts) does not have it.
   returned: always
   type: list
   elements: str

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 
 from ..common.propstring import natural_sort_key
 from .finding import Finding, Kind, Severity
+from .replication import has_nothing_to_replicate
 from .scope import Scope
 
 NO_BACKUP = Kind(
@@ -29,7 +30,9 @@ def replicated_without_backup(scope: Scope) -> Iterator[Finding]:
         targets = sorted(
             (job.target for job in state.jobs_of(guest.vmid) if job.removing is None), key=natural_sort_key
         )
-        if targets and not any(job.covers(guest.vmid, guest.node, guest.pool) for job in state.backup_jobs):
+        if not targets or has_nothing_to_replicate(state, guest.vmid):
+            continue
+        if not any(job.covers(guest.vmid, guest.node, guest.pool) for job in state.backup_jobs):
             yield NO_BACKUP.found(
                 f"{guest.label} is replicated to {', '.join(targets)}, but is not in any backup job",
                 guest=guest.vmid,

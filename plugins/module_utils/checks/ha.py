@@ -9,7 +9,7 @@ from dataclasses import replace
 
 from ..common.propstring import natural_sort_key
 from ..model.cluster.resources import Guest
-from ..model.ha.ha_config import HaRule
+from ..model.ha.ha_config import RESOURCES, HaRule, allowed_nodes
 from ..model.ha.manager import MOVING, HaStatus, Service
 from ..model.moves.move import MoveFacts
 from ..model.moves.predicted_precondition import enforces_node_affinity, nodes_barred_by_affinity
@@ -228,7 +228,9 @@ def check_ha_rules(move: MoveFacts) -> Iterator[Finding]:
     if only_master_knows and move.target.name in nodes_barred_by_affinity(move.state, move.guest):
         # The HA manager refuses what the precondition of an older node does not mention.
         blocking += ((move.guest.sid, "node-affinity"),)
-    for sid, cause in blocking:
+    if move.sent_before:
+        blocking += tuple((rival.sid, "resource-affinity") for rival in _rivals(move) if rival.vmid in move.sent_before)
+    for sid, cause in dict.fromkeys(blocking):
         yield RULE.found(
             f"an HA rule does not allow {move.guest.sid} on {move.target.name}: {sid} {_CAUSES.get(cause, cause)}",
             node=move.target.name,
@@ -271,11 +273,49 @@ def _check_node_affinity(move: MoveFacts, rule: HaRule) -> Iterator[Finding]:
         and rule.nodes.get(target, -1) < max(rule.nodes.values(), default=-1)
         and (move.state.ha_resource(guest.sid) is None or move.state.fails_back(guest.sid))
     ):
-        yield PREFERRED.found(
+        message = (
             f"HA {kind} {rule.id} prefers other nodes for {guest.sid} ({nodes}): unless failback is disabled, the HA"
-            f" manager brings it back from {target} when one of them is online",
-            f"choose a preferred node, disable failback for the resource, or change the {kind}",
+            f" manager brings it back from {target} when one of them is online"
+        )
+        severity = Severity.WARN
+        if move.must_stay and (better := _failback_nodes(move, rule)):
+            severity = Severity.BLOCK
+            message = (
+                f"HA {kind} {rule.id} prefers {', '.join(better)} for {guest.sid}, and failback is on, so the HA"
+                f" manager would migrate it away from {target} at once"
+            )
+        yield PREFERRED.found(
+            message,
+            f"choose a preferred node, disable failback for the {'group' if rule.group else 'resource'}, or"
+            f" change the {kind}",
+            severity=severity,
             node=target,
             rule=rule.id,
             nodes=dict(rule.nodes),
         )
+
+
+def _failback_nodes(move: MoveFacts, rule: HaRule) -> list[str]:
+    """Return the nodes among which HA chooses as soon as the guest has arrived; none if it may stay.
+
+    That is ``select_service_node`` of the HA manager, which only runs for started guests.
+    """
+    resource = move.state.ha_resource(move.guest.sid)
+    if move.ha is None or resource is None or resource.state != "started":
+        return []
+    # HA needs a minute to notice that a node has failed.
+    online = {name for name, state in move.ha.nodes.items() if state == "online"} - move.state.offline
+    preferred = allowed_nodes([rule], online, failback=True)
+    if move.target.name in preferred or move.target.name not in online:
+        return []
+    return sorted(preferred - {rival.node for rival in _rivals(move)}, key=natural_sort_key)
+
+
+def _rivals(move: MoveFacts) -> Iterator[Guest]:
+    """Yield the guests that a negative resource affinity separates from the guest."""
+    for rule in move.rules:
+        if rule.type != RESOURCES or not rule.active or rule.positive:
+            continue
+        for other in filter(None, map(move.state.guest_of, rule.sids)):
+            if other.vmid != move.guest.vmid and move.state.managed(other):
+                yield other

@@ -35,7 +35,11 @@ STALE = Kind("replica-stale", Severity.WARN, "check the log of the job, and the 
 DISABLED = Kind("replica-disabled", Severity.WARN, "enable the job, or remove it")
 HELD = Kind("replica-held", Severity.BLOCK)
 STALE_VOLUME = Kind("replica-stale-volume", Severity.BLOCK)
+EMPTY = Kind("replica-empty", Severity.WARN, "remove the job (replication_job with state: absent)")
 DRILL = Kind("replica-drill", Severity.WARN, "if no drill is running, run failover_drill again, which removes it")
+
+_FORCED = ", and the HA manager would migrate it anyway and break its jobs"
+"""Proxmox VE also refuses such a migration for HA guests, but the HA manager forces those that it starts itself."""
 
 
 def check_target_replica(move: MoveFacts) -> Iterator[Finding]:
@@ -67,8 +71,40 @@ def check_target_replica(move: MoveFacts) -> Iterator[Finding]:
                 holders = {move.guest.node, *(other.target for other in move.replication if other.removing is None)}
                 for found in check_stale_volumes(move.guest, replica, sorted(holders)):
                     yield found if replica.missing else replace(found, severity=Severity.WARN)
-    if move.replication and not to_target:
+    if not move.replication or to_target:
+        return
+    jobs = [job for job in move.replication if job.removing is None]
+    if not jobs or not has_nothing_to_replicate(move.state, move.guest.vmid):
         yield _no_replica_finding(move)
+    elif move.live:
+        message = _empty_jobs_finding(move.guest, jobs).message + (_FORCED if move.along else "")
+        yield MISSING.found(message, EMPTY.remedy, guest=move.guest.vmid, node=move.target.name, replicas=[])
+
+
+def has_nothing_to_replicate(state: ClusterState, vmid: int) -> bool:
+    """Return whether all volumes of a guest are known to be on shared storage, so that a job makes no replica."""
+    config = state.config(vmid)
+    if config is None or any(unreplicable_disks(state, config)):
+        return False
+    volumes = (disk for disk in config.all_disks if disk.storage and disk.kind is not DiskKind.CDROM)
+    storages = [state.storage(str(disk.storage)) for disk in volumes]
+    return bool(storages) and all(storage is not None and storage.shared for storage in storages)
+
+
+def check_empty_jobs(state: ClusterState, guest: Guest) -> list[Finding]:
+    """Report jobs that have outlived the guest's last disk on ZFS. One that a recovery holds protects old data."""
+    jobs = [job for job in state.jobs_of(guest.vmid) if job.removing is None]
+    if not jobs or any(map(holding_recovery_node, jobs)) or not has_nothing_to_replicate(state, guest.vmid):
+        return []
+    return [_empty_jobs_finding(guest, jobs)]
+
+
+def _empty_jobs_finding(guest: Guest, jobs: Sequence[ReplicationJob]) -> Finding:
+    ids = [job.id for job in jobs]
+    message = f"{guest.label} is on shared storage, so replication job {join_with_and(ids)} has nothing to copy"
+    if guest.type == "qemu":
+        message += f", but Proxmox VE only lets it migrate live to {join_with_and([job.target for job in jobs])}"
+    return EMPTY.found(message, guest=guest.vmid, jobs=ids)
 
 
 def _check_unreplicable_disks(move: MoveFacts, job: ReplicationJob) -> Iterator[Finding]:
@@ -159,8 +195,7 @@ def _no_replica_finding(move: MoveFacts) -> Finding:
             replicas=known,
         )
     to = f"to {replicas}" if known else "by a job that is being removed"
-    # Proxmox VE also refuses this for HA guests, but the HA manager forces moves that it starts itself.
-    forced = ", and the HA manager would migrate it anyway and break its jobs" if move.along else ""
+    forced = _FORCED if move.along else ""
     ways = [f"migrate it to {replicas}"] if known else []
     ways.append(f"add a replication job to {move.target.name} first")
     if not move.managed:

@@ -12,12 +12,12 @@ from ..common.grouped import group_by_key
 from ..common.quantity import format_short_list, format_size, join_with_and, singular_or_plural
 from ..model.cluster.resources import Guest
 from ..model.ha.ha_config import allowed_nodes
-from ..model.moves.volume_transfer import Route, volume_transfers
+from ..model.moves.volume_transfer import Route, VolumeTransfer, volume_transfers
 from ..model.replication.jobs import ReplicationJob
 from ..model.replication.replica_failure import repair_command
 from ..model.state import ClusterState
 from ..model.storage.disk import Disk, DiskKind, is_foreign, owner_of
-from ..model.storage.storages import storage_aliases
+from ..model.storage.storages import Storage, storage_aliases
 from ..model.verdicts.replica import Replica, dataset_of, judge_replica, replicated_disks
 from ..model.verdicts.skipped_disks import describe_skipped, skipped_disks
 from ..model.zfs.zfs_facts import ZfsFacts
@@ -28,6 +28,7 @@ from .receiving_pool import DEFAULT_HEADROOM, judge_pool, thin_pool_of
 from .replication import (
     FAILING,
     check_drill_guests,
+    check_empty_jobs,
     check_job_health,
     check_replica_complete,
     format_rounded_duration,
@@ -70,6 +71,9 @@ _FULL = 0.8
 def check_replication_jobs(scope: Scope) -> Iterator[Finding]:
     """Run all checks of single replication jobs for the guests in scope."""
     for guest in scope.guests():
+        if empty := check_empty_jobs(scope.state, guest):
+            yield from empty
+            continue
         for job in scope.state.jobs_of(guest.vmid):
             if job.removing is None:
                 paused = paused_jobs_finding(scope.state, guest, Severity.WARN)
@@ -216,20 +220,35 @@ def check_first_copy(
     return [*_check_first_copy_space(state, guest, target, taken), *_check_receiving_pools(state, guest, target, taken)]
 
 
+def pool_of(storage: Storage, node: str) -> tuple[str, str]:
+    """Return the node and the name of a storage's pool there. Storages of one pool share its space."""
+    return node, (storage.where or storage.id).partition("/")[0]
+
+
+def first_copy_needs(state: ClusterState, guest: Guest, target: str) -> dict[str, SpaceNeed]:
+    """Return by storage what a new replica of the guest needs on the target."""
+    needs = needs_by_storage(Route(state, guest.node, target), _first_copy_volumes(state, guest, target))
+    return {name: need.space for name, need in needs.items()}
+
+
+def _first_copy_volumes(state: ClusterState, guest: Guest, target: str) -> list[VolumeTransfer]:
+    config = state.config(guest.vmid)
+    disks = replicated_disks(state, guest.vmid)
+    transfers = volume_transfers(state, config, target, {}) if config is not None else ()
+    return [replace(volume, replica=False, replicated=True) for volume in transfers if volume.disk in disks]
+
+
 def _check_first_copy_space(
     state: ClusterState, guest: Guest, target: str, taken: dict[tuple[str, str], SpaceNeed]
 ) -> Iterator[Finding]:
     """Report a lack of space for a new replica, on the source or the target.
 
-    The evidence ``certain`` says that the replica does not fit even by itself.
+    The evidence ``certain`` says that the replica does not fit, by itself or after the others.
 
     :param taken: the space that other new replicas need, by node and pool. The need of this replica is added to it,
         unless the replica certainly does not fit.
     """
-    config = state.config(guest.vmid)
-    disks = replicated_disks(state, guest.vmid)
-    transfers = volume_transfers(state, config, target, {}) if config is not None else ()
-    volumes = [replace(volume, replica=False, replicated=True) for volume in transfers if volume.disk in disks]
+    volumes = _first_copy_volumes(state, guest, target)
     route = Route(state, guest.node, target)
     has_job_snapshot = any(job.last_sync for job in state.jobs_of(guest.vmid))
     yield from check_snapshot_space(route, guest, volumes, headroom=0 if has_job_snapshot else DEFAULT_HEADROOM)
@@ -237,15 +256,16 @@ def _check_first_copy_space(
         status, storage = state.storage_on(name, target), state.storage(name)
         if status is None or storage is None or not status.active:
             continue
-        pool = target, (storage.where or name).partition("/")[0]
+        pool = pool_of(storage, target)
         what = f"{', '.join(need.keys)} of {guest.label}"
+        together = taken.get(pool, SpaceNeed()) + need.space
         shortage = need.space.shortage(status.avail)
-        certain = shortage is not None and shortage.certain
-        if not certain:
-            taken[pool] = taken.get(pool, SpaceNeed()) + need.space
-        if shortage is None:
+        certain = together.least > status.avail
+        if shortage is None or shortage.certain != certain:
             what = f"{what} and the new replicas before it"
-            shortage = taken[pool].shortage(status.avail)
+            shortage = together.shortage(status.avail)
+        if not certain:
+            taken[pool] = together
         if shortage is not None:
             yield NO_SPACE.found(
                 f"storage {name} on {target} has {format_size(status.avail)} free, {shortage.words(what)}",
@@ -268,7 +288,7 @@ def _check_receiving_pools(
     for name in sorted({str(disk.storage) for disk in replicated_disks(state, guest.vmid)}):
         status, storage = state.storage_on(name, target), state.storage(name)
         if storage is not None and status is not None and status.active:
-            need = taken.get((target, (storage.where or name).partition("/")[0]), SpaceNeed())
+            need = taken.get(pool_of(storage, target), SpaceNeed())
             for found in judge_pool(status, thin_pool_of(storage), need, f"the first copy of {guest.label}"):
                 yield replace(found, guest=guest.vmid)
 
@@ -326,8 +346,6 @@ def new_job_obstacles(state: ClusterState, guest: Guest, targets: Iterable[str])
                 guest=guest.vmid,
             )
         ]
-    if found:
-        return found
     for target in targets:
         found += check_replica_storages(state, guest, target, {})
         found += check_replica_encrypted_send(state, guest, target)

@@ -8,8 +8,10 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+from ..common.quantity import format_short_list
 from ..model.moves.discs import inserted_images, why_disc_stays
 from ..model.moves.move import Mode, MoveFacts
+from ..model.moves.storage_map import format_storage_map
 from ..model.moves.volume_transfer import VolumeTransfer
 from ..model.storage.disk import DiskKind
 from ..model.storage.storages import DISK_CONTENT, Storage, accepted_disk_content, storage_aliases
@@ -111,8 +113,8 @@ def _not_on_target_finding(move: MoveFacts, name: str, why: str, keys: Sequence[
         alternative = f"delete snapshot {', '.join(evidence['snapshots'])}"
     elif keys and not volumes:
         alternative = f"eject the image in {', '.join(keys)}"
-    elif volumes and not move.managed and all(volume.copied and not volume.replicated for volume in volumes):
-        alternative = f"map it: target_storage={name}:OTHER"
+    elif _can_be_mapped(move, name):
+        alternative = _advise_storage_map(move, name)
     else:
         # Shared storage, replicated disks and disks of HA guests are never mapped.
         alternative = f"first move the disks to a storage that {move.target.name} has (move_disk with delete: true)"
@@ -120,7 +122,6 @@ def _not_on_target_finding(move: MoveFacts, name: str, why: str, keys: Sequence[
     other_id = other_id_on(move.state, storage, target) if storage is not None else None
     if other_id is not None:
         evidence["other_id"] = other_id
-        alternative = alternative.replace(":OTHER", f":{other_id}")
     iso_stays = _why_discs_stay(move, keys)
     if why == _DISABLED:
         remedy = f"enable storage {name}"
@@ -139,6 +140,45 @@ def _not_on_target_finding(move: MoveFacts, name: str, why: str, keys: Sequence[
         storage=name,
         **evidence,
     )
+
+
+def _can_be_mapped(move: MoveFacts, name: str) -> bool:
+    volumes = [volume for volume in move.volumes if volume.disk.storage == name]
+    return bool(volumes) and not move.managed and all(volume.copied and not volume.replicated for volume in volumes)
+
+
+def _advise_storage_map(move: MoveFacts, name: str) -> str:
+    """Return a value of ``target_storage`` for all storages that the target lacks, and its other storages."""
+    target = move.target.name
+    choices = _storages_for_disks(move)
+    if not choices:
+        return f"give {target} a storage for such disks, and name it in target_storage"
+    mapping = dict(move.storage_map)
+    lacking = {volume.to for volume in move.volumes if volume.storage and not volume.storage.on(target)}
+    is_guess = False
+    for source in filter(None, map(move.state.storage, sorted(lacking | {name}))):
+        if _can_be_mapped(move, source.id):
+            same_pool = other_id_on(move.state, source, target)
+            # An offline migration cannot convert between most types.
+            same_type = [storage for storage in choices if storage.type == source.type]
+            mapping[source.id] = same_pool or (same_type or choices)[0].id
+            is_guess |= same_pool is None
+    advice = f"map it: target_storage={format_storage_map(mapping)}"
+    others = [storage.id for storage in choices if storage.id not in mapping.values()]
+    if others and is_guess:
+        advice += f" ({target} also has {format_short_list(others)})"
+    return advice
+
+
+def _storages_for_disks(move: MoveFacts) -> list[Storage]:
+    """Return the target's storages that take the guest's disks: local ones first, then by free space."""
+    found = []
+    for storage in move.state.storages:
+        status = move.state.storage_on(storage.id, move.target.name)
+        takes_disks = storage.on(move.target.name) and DISK_CONTENT[move.guest.type] in storage.content
+        if takes_disks and (status is None or status.active):
+            found.append((storage.shared, -status.avail if status else 0, storage.id, storage))
+    return [row[-1] for row in sorted(found)]
 
 
 def _why_discs_stay(move: MoveFacts, keys: Sequence[str]) -> str:

@@ -10,7 +10,7 @@ from typing import Any
 from ..common.quantity import join_with_and, singular_or_plural
 from ..common.spelling import suggest_name
 
-_TAKES = {"move": ("guest", "target", "mode"), "drain": ("node", "targets"), "cluster": ()}
+_TAKES = {"move": ("guest", "target", "mode", "eject"), "drain": ("node", "targets"), "cluster": ()}
 
 
 def scope_of(options: Mapping[str, Any]) -> tuple[str, list[str]]:
@@ -24,9 +24,9 @@ def scope_of(options: Mapping[str, Any]) -> tuple[str, list[str]]:
     scope = options["scope"] or implied
     ignored = []
     for other, names in _TAKES.items():
-        given = [name for name in names if options[name] and (name, options[name]) != ("mode", "auto")]
+        given = [name for name in names if options.get(name) and (name, options[name]) != ("mode", "auto")]
         if given and other != scope:
-            hint = suggest_name(given[0], (name for name in _TAKES[scope] if not options[name]))
+            hint = suggest_name(given[0], (name for name in _TAKES[scope] if not options.get(name)))
             ignored.append(
                 f"{join_with_and(given)} {singular_or_plural(given)} for scope: {other}, and ignored with scope:"
                 f" {scope}.{hint}"

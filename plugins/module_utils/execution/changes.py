@@ -8,7 +8,7 @@ from collections.abc import Sequence
 
 from ..api.errors import Blocked
 from ..checks.finding import Finding, Severity
-from ..common.quantity import and_more
+from ..checks.refusal import describe_causes, format_refusal
 from ..planning.placement.options import Options
 
 
@@ -21,11 +21,7 @@ def refuse_blocking(what: str, findings: Sequence[Finding], accept: frozenset[st
     found = Options(accept).blocking(findings)
     if not found or preflight != "enforce":
         return
-    first, *more = found
-    raise Blocked(
-        f"{what}: {first.message} ({first.id}){and_more(len(more))}; {first.remedy}.",
-        findings=[item.as_dict() for item in findings],
-    )
+    raise Blocked(format_refusal(what, describe_causes(found)), findings=[item.as_dict() for item in findings])
 
 
 def warnings_of(findings: Sequence[Finding]) -> list[str]:

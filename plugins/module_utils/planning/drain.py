@@ -14,8 +14,10 @@ from ..checks.lifelines import CONSENTS
 from ..checks.nodes import UNREPORTED
 from ..checks.pinned import PINNED, STAY, UNPROVEN, no_target_finding, pinned_finding
 from ..checks.restarts import HA_LIMIT
+from ..common.propstring import natural_sort_key
 from ..model.cluster.condition import Condition
 from ..model.cluster.resources import Guest
+from ..model.guests.placement import Placement
 from ..model.ha.manager import MAY_START
 from ..model.moves.move import MoveFacts
 from ..model.records.recovery import dead_node_remedy
@@ -27,10 +29,11 @@ from .placement.capacity import NO_MEMORY
 from .placement.causes import CLUSTER_FAULT
 from .placement.choice import log_choices
 from .placement.estimate import Rates
-from .placement.home import Homes
+from .placement.home import Homes, terraform_warnings
 from .placement.moves import find_node, judge_cluster_scope
 from .placement.placed import HeldGuest
 from .placement.plan import Bounds, Fate, How, Plan, Stay, Step, StepKind, fingerprint
+from .placement.plan_findings import plan_findings
 from .placement.policy import Pinned, Policy
 from .placement.proof import verify_plan
 from .placement.relaxing import (
@@ -87,7 +90,8 @@ def judge_drain(state: ClusterState, node: str, policy: Policy) -> JudgedPlan:
     elif rules:
         plan = with_relaxable_rules(plan, rules)
     log_choices(plan.moves)
-    return replace(judged, plan=plan, findings=(*judged.findings, *waits))
+    of_plan = plan_findings(plan, plan.moves, state, policy)
+    return replace(judged, plan=plan, findings=(*judged.findings, *waits, *of_plan))
 
 
 def _plan_and_judge(state: ClusterState, node: str, policy: Policy) -> JudgedPlan:
@@ -118,7 +122,9 @@ def _plan_and_judge(state: ClusterState, node: str, policy: Policy) -> JudgedPla
     if placing.held and not source.online:
         why = UNREPORTED if source.status == "unknown" else dead_node_remedy(node)
         problems.append(f"{node} is {source.status}: {why}.")
-    findings = [finding for item in placing.placed.values() for finding in item.judged.findings] + cluster_findings
+    findings = [finding for item in placing.placed.values() for finding in item.judged.findings]
+    # A rule that refuses a request does not hold a guest that the plan has placed in another way.
+    findings = [finding for finding in findings if not options.blocking([finding])] + cluster_findings
     findings = [finding for finding in findings if finding.id not in CONSENTS]
     held = []
     for item in placing.held.values():
@@ -258,3 +264,21 @@ def version_of(state: ClusterState, node: str) -> str | None:
     """Return the Proxmox VE version of a node; None if it is unknown."""
     facts = state.facts(node)
     return facts.version if facts is not None else None
+
+
+def target_warnings(plan: Plan, step: Step, state: ClusterState, placement: Placement) -> list[str]:
+    """Return warnings about targets that were drained or are one-way, and about Terraform.
+
+    From a one-way target, guests cannot return unless the node is upgraded next.
+    """
+    if step.kind is not StepKind.DRAIN:
+        return []
+    targets = {move.target for move in plan.moves_of(step)}
+    warnings = [
+        f"{work.subject} gets guests, although it was drained and not restored: no other node suits them as well."
+        for work in state.work
+        if work.emptied and work.subject in targets
+    ]
+    if newer := sorted(targets & nodes_without_return(state, step.node), key=natural_sort_key):
+        warnings.append(f"Guests cannot return from {', '.join(newer)} before {step.node} is upgraded.")
+    return [*warnings, *terraform_warnings(plan, state, placement)]

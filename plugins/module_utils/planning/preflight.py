@@ -13,10 +13,10 @@ from ..common.propstring import natural_sort_key
 from ..common.quantity import format_count
 from ..model.cluster.resources import Guest
 from ..model.state import ClusterState
-from .drain import judge_drain
+from .drain import judge_drain, target_warnings
 from .failover.node_failure import NodeFailure, NodeFailures
 from .placement.estimate import Estimate, Rates, estimate_move, total
-from .placement.moves import MoveBuilder, find_guest, find_mode, find_node, judge_cluster_scope
+from .placement.moves import MoveBuilder, judge_cluster_scope
 from .placement.options import Options
 from .placement.plan import Plan
 from .placement.policy import Policy
@@ -41,6 +41,7 @@ class PreflightVerdict:
     :ivar node_failures: what would happen to the guests of each online node if it failed; only for a check of the
         cluster.
     :ivar repair: the moves that make broken placement rules hold; only for a check of the cluster.
+    :ivar warnings: the sentences about the plan that are no findings.
     """
 
     title: str
@@ -51,6 +52,7 @@ class PreflightVerdict:
     plan: Plan | None = None
     node_failures: tuple[NodeFailure, ...] = ()
     repair: Plan | None = None
+    warnings: tuple[str, ...] = ()
 
     @property
     def ok(self) -> bool:
@@ -81,32 +83,11 @@ class PreflightVerdict:
 _USUAL = Options()
 
 
-def check_move(
-    state: ClusterState, wanted: int | str, to: str, mode: str = "auto", options: Options = _USUAL
-) -> PreflightVerdict:
-    """Judge the move of a guest, given by number or name.
-
-    :raises Invalid: the guest or the node does not exist.
-    """
-    guest, target = find_guest(state, wanted), find_node(state, to)
-    title = f"Migrating {guest.label} from {guest.node} to {target.name}"
-    if guest.node == target.name:
-        return PreflightVerdict(f"{guest.label} is already on {target.name}", (), accept=options.accept)
-    movers = MoveBuilder(state, options)
-    judged = movers.judge(movers.move(guest, target, find_mode(guest, mode, guest.running)))
-    cluster_findings = judge_cluster_scope(state, options, {guest.node, target.name}, [guest])
-    estimate = estimate_move(judged.facts, Rates.of(state, options.thresholds))
-    return PreflightVerdict(
-        title,
-        findings=_sort_findings([*judged.findings, *cluster_findings]),
-        proposals=(TargetProposal(guest, target.name if not judged.blocking else None, estimate),),
-        estimate=estimate,
-        accept=options.accept,
-    )
-
-
 def check_drain(
-    state: ClusterState, node: str, to: tuple[str, ...] | None = None, options: Options = _USUAL
+    state: ClusterState,
+    node: str,
+    to: tuple[str, ...] | None = None,
+    options: Options = _USUAL,
 ) -> PreflightVerdict:
     """Judge the plan by which the module ``drain`` would empty a node.
 
@@ -132,6 +113,7 @@ def check_drain(
         estimate=total((item.estimate for item in proposals if item.target is not None), plan.seconds),
         accept=options.accept,
         plan=plan,
+        warnings=tuple(target_warnings(plan, plan.steps[0], state, options.placement)),
     )
 
 

@@ -145,7 +145,7 @@ class Claims:
                 holder, since = self._read_last_holder(), now
             if now - since > STUCK_S * self._clock.speed:
                 return
-            notice.waiting_for("other tasks of this machine to finish the checks of their migrations")
+            notice.waiting_for("other tasks of this machine to finish their checks")
             self._clock.sleep(POLL_S)
 
     def _read_last_holder(self) -> str:

@@ -148,7 +148,7 @@ def test_a_storage_that_the_target_lacks():
     lab = cases.storage_of_one_node()
     refusal = fails(lab, "migrate", **MOVE)
     assert "storage tank is not available on pve2" in refusal
-    assert "target_storage=tank:OTHER" in refusal
+    assert "target_storage=tank:spare" in refusal
     succeeds(lab, "migrate", target_storage="tank:spare", **MOVE)
 
 

@@ -18,9 +18,9 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.co
 from ansible_collections.pve.mobility.plugins.module_utils.planning.drain import plan_drain
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.options import Options, storage_map
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Pinned, Policy
-from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_move
 from tests.helpers.client import Lab
 from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.one_move import check_move
 
 ZFS = {"type": "zfspool", "content": "images,rootdir", "sparse": True, "size": "1T"}
 CLUSTER: dict[str, Any] = {

@@ -11,10 +11,10 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import serialize_snapshot
 from ansible_collections.pve.mobility.plugins.module_utils.planning.drain import plan_drain
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Policy
-from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_move
 from pve_lab.snapshot import document
 from tests.helpers.as_user import call
 from tests.helpers.client import Lab
+from tests.helpers.one_move import check_move
 from tests.helpers.session import snapshot
 from tests.integration.checks.ordinary_clusters import ZFS, start
 

@@ -70,8 +70,8 @@ def test_thick_volumes_need_their_reservation_and_their_data_on_both_sides():
 
 def test_replicas_that_only_fit_one_at_a_time_are_reported():
     policy = {"rules": [{"guests": {"names": "db"}, "replicas": ["pve1", "pve2"]}]}
-    (warning,) = call(lab({"size": "15G"}, more=[101]), "replication_policy", policy, check=True).result["warnings"]
-    assert "20 GiB needed for scsi0 of 101 db and the new replicas before it" in warning
+    (refused,) = call(lab({"size": "15G"}, more=[101]), "replication_policy", policy, check=True).result["cannot"]
+    assert "20 GiB needed for scsi0 of 101 db and the new replicas before it" in refused["why"]
 
 
 def test_a_layout_that_may_not_be_read_is_unknown():

@@ -14,8 +14,8 @@ from typing import Any
 from ansible_collections.pve.mobility.plugins.module_utils.checks.finding import Finding
 from ansible_collections.pve.mobility.plugins.module_utils.checks.judge import move_kinds
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.options import Options
-from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_move
 from tests.helpers.client import Cut, Lab
+from tests.helpers.one_move import check_move
 from tests.helpers.session import snapshot
 from tests.integration.predictions import foretold
 from tests.integration.predictions.carry import Outcome, carry_out
@@ -93,7 +93,8 @@ def run(case: Case) -> Result:
     state = snapshot(lab, api_node)
     options = Options(with_local_disks=case.with_local_disks, storage_map=case.storage_map)
     verdict = check_move(state, case.guest, case.target, case.mode, options=options)
-    blocking = tuple(item for item in verdict.findings if verdict.blocks(item))
+    # Here the API is asked, and not migrate. one_answer.py compares what that refuses for its options.
+    blocking = tuple(item for item in verdict.findings if verdict.blocks(item) and item.id != "option-refused")
     brought_back = any(item.id in BROUGHT_BACK for item in verdict.findings)
     said = foretold.ask(lab, state, case.guest, case.target, api_node)
     guest = state.guest(case.guest)

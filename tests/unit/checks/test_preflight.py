@@ -25,8 +25,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight im
     PreflightVerdict,
     check_cluster,
     check_drain,
-    check_move,
 )
+from tests.helpers.one_move import check_move
 
 from .fixtures import Fixture
 

@@ -114,6 +114,7 @@ FIXTURES = [
         lambda: disabled_with_replica("vm-104-disk-3"),
         lambda: disabled_with_replica("vm-104-disk-0"),
     ),
+    Fixture("replica-empty", lambda: scope(replication_jobs=(job(),)), lambda: with_jobs(job())),
     Fixture("replica-disabled", lambda: with_jobs(job(disabled=True)), lambda: with_jobs(job())),
     Fixture("replica-duration", lambda: with_jobs(job(duration=1000.0)), lambda: with_jobs(job(duration=800.0))),
     Fixture(

@@ -15,26 +15,21 @@ from ...checks.planned import plan_warnings
 from ...checks.restarts import HA_LIMIT, PENDING
 from ...checks.storage_servers import SERVER
 from ...common.grouped import group_by_key
-from ...common.propstring import natural_sort_key
 from ...common.quantity import and_more, format_short_list
 from ...inputs.guests import select_guests
 from ...model.cluster.resources import Guest
-from ...model.guests.placement import Placement
 from ...model.moves.move import Mode
 from ...model.records.record import cordoned_nodes, planned_memory, with_cordons
 from ...model.records.recovery import dead_node_remedy
 from ...model.state import ClusterState
 from ...model.verdicts.pending_undo import owed_starts
-from ...planning.drain import JudgedPlan, findings_as_sentences, judge_drain
+from ...planning.drain import JudgedPlan, findings_as_sentences, judge_drain, target_warnings
 from ...planning.placement.budgets import budget_problems
-from ...planning.placement.flooding import flooding_findings
-from ...planning.placement.ha_limits import ignored_limit_findings
-from ...planning.placement.home import terraform_warnings
 from ...planning.placement.moves import MoveBuilder
-from ...planning.placement.plan import Fate, How, Move, Plan, Step, StepKind
+from ...planning.placement.plan import Fate, How, Move, Plan, Step
+from ...planning.placement.plan_findings import plan_findings
 from ...planning.placement.policy import Policy
 from ...planning.placement.shutdowns import judge_shutdowns
-from ...planning.placement.versions import nodes_without_return
 from ...work.report import Report
 from ..loans.ha_rules import require_right_to_relax
 from ..locate import read_resources
@@ -45,14 +40,12 @@ from ..move.way import uses_of_move
 from ..rights import Rights, missing_privileges, read_rights, refuse_missing, require_privileges
 from ..selector import Selector
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
-from ..snapshot.link_speeds import with_link_speeds
+from ..snapshot.evidence import EARLIER_MOVES, gather_evidence
 from .record import DrainRecord, require_same_cluster
 from .request import DrainRequest
 from .result import check_mode_result, explain_refusal
 
 MANY_GUESTS = 300
-EARLIER_MOVES = 5
-"""How many of the newest moves of each node the estimate rests on. Each costs a request before the first move."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -113,6 +106,7 @@ def prepare_drain(work: DrainRecord, request: DrainRequest, report: Report) -> P
         state = collect_snapshot(session, SnapshotParts(EVERYTHING, Selector(nodes=frozenset(sources))))
         findings = _planned_findings(state, request, plan.moves_of(step))
         findings += _require_safe_shutdowns(state, request, plan, step)
+        findings += plan_findings(plan, plan.moves_of(step), state, request.policy)
     if request.require_empty and not request.maintenance:
         plan = replace(plan, problems=(*plan.problems, *_failback_problems(state, plan.moves_of(step))))
     stopping = [stay.guest for stay in plan.stays_of(step.number, Fate.STOP)]
@@ -129,8 +123,6 @@ def prepare_drain(work: DrainRecord, request: DrainRequest, report: Report) -> P
     report.plan(plan.as_dict(), step.number)
     _refuse_if_targets_too_old(plan, step, state)
     require_pauses_within_limit(state, plan.moves_of(step), request.move.max_pause, request.move.accept)
-    findings += flooding_findings(plan, plan.moves_of(step), state, request.policy.judge)
-    findings += ignored_limit_findings(plan.moves_of(step), state, request.policy)
     shown = list(plan_warnings(findings, going_home=not request.emptied))
     # The plan has a line for the pending changes of each guest.
     shown = [item for item in shown if item.id not in {*request.policy.judge.accept, PENDING.id}]
@@ -140,7 +132,7 @@ def prepare_drain(work: DrainRecord, request: DrainRequest, report: Report) -> P
         plan=plan,
         step=step,
         has_work=bool(step.moves or stopping),
-        warnings=_target_warnings(plan, step, state, request.policy.judge.placement),
+        warnings=target_warnings(plan, step, state, request.policy.judge.placement),
         findings=[item.as_dict() for item in findings],
     )
 
@@ -223,10 +215,8 @@ def planning_snapshots(work: DrainRecord, may_move: Callable[[Guest], bool]) -> 
         parts = SnapshotParts(
             EVERYTHING | {"history"}, configs=configs, history=EARLIER_MOVES, thin_metadata=bool(few_configs)
         )
-        state = collect_snapshot(work.session, parts, seen)
         first = next(filter(may_move, seen.guests), None)
-        if first is not None:
-            state = with_link_speeds(work.session, state, first.node)
+        state = gather_evidence(work.session, parts, seen, source=first.node if first else None)
         if any(task.type == "vzmigrate" for task in state.tasks):
             # A container that is off for its move is waited for, unlike one that is down.
             moving = InFlightReader(work.session).read(seen, (), own=few_configs)
@@ -291,24 +281,6 @@ def require_privileges_for(
     refuse_missing(
         missing, "to migrate the guests, and to stop those that cannot migrate" if stopping else "to migrate the guests"
     )
-
-
-def _target_warnings(plan: Plan, step: Step, state: ClusterState, placement: Placement) -> list[str]:
-    """Return warnings about targets that were drained or are one-way, and about Terraform.
-
-    From a one-way target, guests cannot return unless the node is upgraded next.
-    """
-    if step.kind is not StepKind.DRAIN:
-        return []
-    targets = {move.target for move in plan.moves_of(step)}
-    warnings = [
-        f"{work.subject} gets guests, although it was drained and not restored: no other node suits them as well."
-        for work in state.work
-        if work.emptied and work.subject in targets
-    ]
-    if newer := sorted(targets & nodes_without_return(state, step.node), key=natural_sort_key):
-        warnings.append(f"Guests cannot return from {', '.join(newer)} before {step.node} is upgraded.")
-    return [*warnings, *terraform_warnings(plan, state, placement)]
 
 
 def _refuse_if_targets_too_old(plan: Plan, step: Step, state: ClusterState) -> None:

@@ -33,8 +33,8 @@ from ..drain.request import from_options
 from ..locate import read_resources
 from ..move.policy import WHOLE, resolve_placement
 from ..rights import read_rights, require_privileges
-from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
-from ..snapshot.link_speeds import with_link_speeds
+from ..snapshot.collect import EVERYTHING, SnapshotParts
+from ..snapshot.evidence import gather_evidence
 from .run import MOVES, STOPS, ApplyRun, ApplyStep, impossible_step
 
 
@@ -164,8 +164,7 @@ def _move_step(run: ApplyRun, plan: Plan) -> ApplyStep:
 
 def _snapshot(run: ApplyRun) -> ClusterState:
     """Read the cluster, with the nodes that were emptied for maintenance closed to guests."""
-    state = collect_snapshot(run.session, SnapshotParts(EVERYTHING | {"history"}))
-    state = with_link_speeds(run.session, state)
+    state = gather_evidence(run.session, SnapshotParts(EVERYTHING | {"history"}))
     resting = run.seen.found.resting
     nodes = (replace(node, cordon=node.cordon or "drain") if node.name in resting else node for node in state.nodes)
     return replace(state, nodes=tuple(nodes))

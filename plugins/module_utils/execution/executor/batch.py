@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import closing
 from dataclasses import dataclass, field, replace
 
@@ -14,15 +14,13 @@ from ...checks.media import old_cloudinit_findings
 from ...checks.scope import Scope
 from ...common.ignoring import ignoring
 from ...model.cluster.resources import Guest, Resources
-from ...model.moves.move import Mode
+from ...model.moves.move import Mode, default_move_mode
 from ...model.state import ClusterState
 from ...model.verdicts.final_state import GuestStart
-from ...planning.placement.flooding import flooding_findings
 from ...planning.placement.moves import judge_cluster_scope
 from ...planning.placement.plan import Plan
 from ...planning.placement.policy import Policy
 from ...planning.placement.progress import DONE, initial_guest_states
-from ...planning.placement.spread import plan_spread
 from ...work.claims import Claims
 from ...work.engine import poll_until_over
 from ...work.record import Records
@@ -36,14 +34,16 @@ from ..move.budgets import require_budgets
 from ..move.in_flight import InFlightReader
 from ..move.in_progress import await_starts_by_ha, shows_no_move
 from ..move.policy import read_proofs, resolve_placement
-from ..move.prepare import MoveContext, MoveDecision, decide_move, snapshot_for_moves
+from ..move.prepare import MoveDecision, add_unmoved_guest_details, decide_move, snapshot_for_moves
 from ..move.request import MoveRequest
+from ..move.targets import MoveContext
 from ..move.thin_space import ThinSpace, settle_thin_space
 from ..move.way import check_sync_and_storage_rights, put_discs_back, require_rights_for_way
 from .batch_result import MigrationOutcome, Result, combined_result, outcome_of_move
 from .journal import UnsavedJournal
 from .other_runs import OtherRuns
 from .requested import RequestedMoves, require_followed_if_restarted
+from .selection import SelectedMoves
 from .state import RunState
 from .view import ClusterView
 
@@ -177,24 +177,27 @@ class _Batch:
             seen = InFlightReader(self.session).read(seen, (), own=self.pending).corrected(seen)
         state = self._read_shared_state(seen)
         guests = list(self.pending.values())
-        plan = plan_spread(
-            state, guests, self.policy, restart=self.request.mode == Mode.RESTART.value, in_order=self.is_single
-        )
-        flooding = [found.as_dict() for found in flooding_findings(plan, plan.moves, state, self.policy.judge)]
+        selection = SelectedMoves(state, guests, self.request, policy=self.policy, is_single=self.is_single)
+        if self.request.stands_alone and not self.is_single:
+            refusals = selection.read_option_refusals(self.session, seen)
+            if refusals:
+                self._refuse_all(refusals)
+                return
+        of_plan = [found.as_dict() for found in selection.findings()]
         if state.parts and self.request.preflight != "skip":
             # Each move is judged by these too. Printed together, similar ones take one line.
             nodes = {*self.request.targets, *(guest.node for guest in guests)}
             self.report.findings(
                 found.as_dict() for found in judge_cluster_scope(state, self.policy.judge, nodes, guests)
             )
-        self.report.findings(flooding)
+        self.report.findings(of_plan)
         if self.check:
-            self._check_plan(plan, state, seen)
+            self._check_plan(selection, seen)
         else:
-            self._carry_out(plan, state, began)
+            self._carry_out(selection.plan, state, began)
         for vmid in self.pending:
             result = self.outcomes[vmid].result
-            own = [found for found in flooding if found.get("guest", vmid) == vmid]
+            own = [found for found in of_plan if found.get("guest", vmid) == vmid]
             result["findings"] = [*result.get("findings", ()), *own]
 
     def _read_shared_state(self, seen: Resources) -> ClusterState:
@@ -211,19 +214,24 @@ class _Batch:
         timed = self.check or any(map(request.may_restart, guests))
         return snapshot_for_moves(self.session, seen, vmids.union(self.pending), request.targets, timed=timed)
 
-    def _check_plan(self, plan: Plan, state: ClusterState, seen: Resources) -> None:
+    def _refuse_all(self, refusals: Mapping[int, MobilityError]) -> None:
+        """Give each pending guest an error, because the options do not work for some of them."""
+        first = next(iter(refusals.values()))
+        for vmid, guest in self.pending.items():
+            error = refusals.get(vmid) or type(first)(f"{guest.label} was not tried, because {first.message}")
+            add_unmoved_guest_details(error, guest)
+            unmoved = MoveDecision(guest, self.request.targets[0], default_move_mode(guest, guest.running).value)
+            self.outcomes[vmid] = MigrationOutcome(outcome.initial_result(unmoved), error)
+            if vmid in refusals:
+                self.report.say(f"  {guest.label}  cannot be migrated: {error.message}", "red")
+
+    def _check_plan(self, selection: SelectedMoves, seen: Resources) -> None:
         """Judge each move of the plan as if those before it had been made."""
-        arriving: dict[int, str] = {}
-        following = {move.guest: move.target for move in plan.moves}
-        around = MoveContext(state, seen, arriving, judge=self.policy.judge, following=following)
-        if self.is_single:
-            around = MoveContext(None, seen, judge=self.policy.judge, timed=True)
-        for move in plan.moves:
-            request = replace(self.request, targets=(move.target, *move.others))
+        for move, request, around in selection.in_turn(seen):
             found = self._judge_without_moving(self.pending[move.guest], request, around)
             self.outcomes[move.guest] = found
             if found.error is None:
-                arriving[move.guest] = found.result["target"]
+                selection.arriving[move.guest] = found.result["target"]
             elif not self.fails_at_once:
                 self.report.say(f"  {move.label}  cannot be migrated: {found.error.message}", "red")
         self._take_closing_look()
@@ -290,6 +298,11 @@ class _Batch:
         arrivals = {entry.move.guest: entry.target for entry in moves.state.arrived}
         self.thin_space = settle_thin_space(self.session, before, arrivals, self.request, report=self.report)
         self._take_closing_look()
+        for entry in moves.state.entries.values():
+            error = self.outcomes[entry.move.guest].error
+            if error is not None and entry.ran and entry.decided["mode"] != Mode.ONLINE.value:
+                error.details["shut_down"] = error.setback.status != "running"
+                error.details["guest"] = entry.move.guest
         for vmid, moving in moves.ejecting.items():
             error = self.outcomes[vmid].error
             if error is not None and error.setback.node == moving.source:

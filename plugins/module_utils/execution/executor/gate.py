@@ -31,9 +31,10 @@ from ..move.budgets import find_exceeded_budget, require_budgets
 from ..move.handle import MoveHandle
 from ..move.in_flight import InFlightReader
 from ..move.in_progress import shows_no_move
-from ..move.prepare import MoveContext, MoveDecision, decide_move
+from ..move.prepare import MoveDecision, decide_move
 from ..move.request import MoveRequest
 from ..move.same_move import SameMoves
+from ..move.targets import MoveContext
 from .state import RunState
 from .view import ClusterView
 
@@ -187,6 +188,7 @@ class MoveGate:
                 following=following,
                 others=others,
                 timed=bool(others.moves) and self.request.may_restart(guest),
+                is_only_move=len(self.state.entries) == 1,
             )
         entry = self.state.of_guest(guest.vmid)
         return replace(

@@ -11,7 +11,6 @@ from dataclasses import dataclass, field
 from ...api import read
 from ...api.errors import (
     ApiError,
-    Blocked,
     Locked,
     MobilityError,
     PermissionDenied,
@@ -264,7 +263,7 @@ class RequestedMoves(StepMoves):
         if _is_asked_of_ha(error) and self._may_ask_again(entry):
             # When HA has read that request, its migration is adopted.
             self._postpone_without_limit(entry, error.message)
-        elif not self.fails_at_once and (may_pass or isinstance(error, Blocked)):
+        elif not self.fails_at_once and may_pass:
             super()._handle_refusal(entry, guest, targets, error)
         elif may_pass and guest.vmid in self._admitted and self._may_ask_again(entry):
             self._postpone_without_limit(entry, error.message)

@@ -18,7 +18,7 @@ from ...model.state import ClusterState
 from ...planning.placement.policy import Policy
 from ...work.record import Records
 from ..locate import read_resources
-from ..move.prepare import MoveContext
+from ..move.targets import MoveContext
 from ..node.cordon import FRESH_S
 from ..selector import Selector
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot

@@ -9,9 +9,9 @@ guest's newest tasks, the precondition, the HA manager's status for HA guests, a
 
 from __future__ import annotations
 
-import logging
 import math
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
 from ...api import read, tasks
@@ -25,34 +25,26 @@ from ...api.errors import (
     NotImplementedByRelease,
 )
 from ...api.session import Session
-from ...checks.capacity import MEMORY
 from ...checks.condition import stranded_finding
-from ...checks.finding import Finding, Severity
-from ...checks.judge import RISKS, judge_move
+from ...checks.finding import Finding
 from ...common.ignoring import ignoring
-from ...common.quantity import and_more
 from ...model.cluster.condition import Condition
 from ...model.cluster.resources import Guest, Resources, memory_by_vmid, with_least_memory
 from ...model.guests.precondition import Precondition, parse_precondition
 from ...model.guests.startup import parse_startup
 from ...model.ha.ha_config import rules_applied_to
-from ...model.moves.in_flight import MovesInFlight
 from ...model.moves.mapped_devices import wanted_device_counts
-from ...model.moves.move import Mode, MoveFacts
+from ...model.moves.move import Mode, MoveFacts, default_move_mode
 from ...model.records.recovery import dead_node_remedy
 from ...model.replication.jobs import ReplicationJob
 from ...model.state import ClusterState
-from ...model.verdicts.local_networks import Whereabouts, local_nics
+from ...model.verdicts.local_networks import local_nics
 from ...planning.placement.cost import Cost, cost_of_migration
 from ...planning.placement.estimate import Rates, estimate_move
-from ...planning.placement.grade import TargetGrade, grade_by_findings, nodes_with_worse_copy
-from ...planning.placement.moves import check_storages, find_mode, judge_cluster_scope
-from ...planning.placement.options import Options
-from ...planning.placement.plan import Move
 from ..locate import find_guest, find_node, read_resources
 from ..selector import Selector
-from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
-from ..snapshot.link_speeds import with_link_speeds
+from ..snapshot.collect import EVERYTHING, SnapshotParts
+from ..snapshot.evidence import gather_evidence
 from ..volume_gate import with_other_volume_users
 from . import conntrack
 from .handle import MoveHandle
@@ -64,11 +56,9 @@ from .in_progress import (
     locked_error,
     move_tasks_on_other_nodes,
 )
+from .left_off import require_none_left_off
 from .request import MoveRequest
-
-_BEST = False, False, TargetGrade()
-
-log = logging.getLogger(__name__)
+from .targets import GuestEvidence, MoveContext, choose_mode, fit_request, judge_targets
 
 
 @dataclass(slots=True)
@@ -107,39 +97,6 @@ class MoveDecision:
     def partners(self) -> tuple[str, ...]:
         """The IDs in HA of the guests that HA takes along."""
         return tuple(self.facts.precondition.dependents) if self.facts is not None and self.facts.managed else ()
-
-
-@dataclass(frozen=True, slots=True)
-class MoveContext:
-    """What a caller that moves many guests already knows about the cluster and its other moves.
-
-    :ivar state: a snapshot to judge by; None to read what concerns the move.
-    :ivar seen: the resources, read a moment ago.
-    :ivar arriving: the target of each guest that the caller is moving now, by VMID.
-    :ivar following: the target of each guest that the caller will move later, by VMID.
-    :ivar others: the moves in progress that the caller has not started itself.
-    :ivar planned: the move as the caller's plan has it.
-    :ivar sources: the node on which each guest of the caller's plan was, by VMID.
-    :ivar stopping: the guests that the caller shuts down.
-    :ivar timed: whether the caller needs the cost of the move.
-    :ivar judges_cluster: whether findings about the cluster count too, because no plan has weighed them.
-    """
-
-    state: ClusterState | None
-    seen: Resources
-    arriving: Mapping[int, str] = field(default_factory=dict)
-    judge: Options = field(default_factory=Options)
-    following: Mapping[int, str] = field(default_factory=dict)
-    others: MovesInFlight = field(default_factory=MovesInFlight)
-    planned: Move | None = None
-    sources: Mapping[int, str] = field(default_factory=dict)
-    stopping: Collection[int] = ()
-    timed: bool = False
-    judges_cluster: bool = True
-
-    @property
-    def whereabouts(self) -> Whereabouts:
-        return Whereabouts({**self.sources, **self.judge.homes}, {**self.following, **self.arriving}, self.stopping)
 
 
 def decide_move(session: Session, request: MoveRequest, around: MoveContext | None = None) -> MoveDecision:
@@ -185,6 +142,8 @@ def snapshot_for_moves(
 
     :param timed: whether to read also what estimates need: earlier moves, and the speed of the links.
     """
+    # With HA, a long copy can get nodes fenced, and only an estimate shows which copies are long.
+    timed = timed or any(item.hastate for item in seen.guests)
     moving = [item for item in seen.guests if item.vmid in vmids]
     chosen = list(moving)
     for node in (find_node(seen, name) for name in targets):
@@ -196,7 +155,7 @@ def snapshot_for_moves(
     def read_of(guests: Sequence[Guest]) -> ClusterState:
         selector = Selector(frozenset(item.vmid for item in guests))
         parts = SnapshotParts(EVERYTHING | {"history"} if timed else EVERYTHING, selector, nodes=nodes)
-        found = collect_snapshot(session, parts, seen)
+        found = gather_evidence(session, parts, seen, source=moving[0].node if timed and moving else None)
         return replace(found, guests=with_least_memory(seen.guests, memory_by_vmid(found.guests)))
 
     state = read_of(chosen)
@@ -207,8 +166,6 @@ def snapshot_for_moves(
         in_full.update(targets)
     if in_full:
         state = read_of([*chosen, *(item for item in seen.guests if item.running and item.node in in_full)])
-    if timed:
-        state = with_link_speeds(session, state)
     return with_other_volume_users(session, state, moving)
 
 
@@ -244,7 +201,10 @@ def _decide(session: Session, request: MoveRequest, around: MoveContext, guest: 
         return _adopt(session, request, guest, moving)
     if guest.node in request.targets:
         # Whatever the lock is, the guest is where it should be and does not move.
-        return MoveDecision(guest, guest.node, _choose_mode(guest, request.mode, guest.running).value)
+        mode = default_move_mode(guest, guest.running)
+        with suppress(Invalid):
+            mode = choose_mode(guest, request.mode, guest.running)
+        return MoveDecision(guest, guest.node, mode.value)
     home = around.seen.node(guest.node)
     if home is not None and home.status == "offline":
         raise NodeUnreachable(
@@ -261,6 +221,8 @@ def _decide(session: Session, request: MoveRequest, around: MoveContext, guest: 
     if moving is not None:
         return _adopt(session, request, guest, moving)
     decision = _choose_target(session, request, around, guest)
+    if decision.start and decision.mode == Mode.RESTART.value:
+        require_none_left_off(session, around.seen, guest, request.left_off)
     if guest.type == "lxc" and decision.mode == Mode.OFFLINE.value:
         _require_arrival_finished(session, guest)
     return replace(decision, known=known)
@@ -299,75 +261,30 @@ def _adopt(session: Session, request: MoveRequest, guest: Guest, moving: MoveHan
 
 def _choose_target(session: Session, request: MoveRequest, around: MoveContext, guest: Guest) -> MoveDecision:
     """Check each requested target, and return the decision to move to the best one."""
-    before = _read_precondition(session, guest)
+    before = read_precondition(session, guest)
     ha = read.ha_manager(session) if guest.managed else None
     if ha is not None and ha.disarm_mode == "ignore":
         ha = None
-    mode = _choose_mode(guest, request.mode, before.running)
+    mode = choose_mode(guest, request.mode, before.running)
+    passed_on = conntrack.options_that_ha_passes_on(session, request, guest) if ha is not None else []
+    request = fit_request(request, guest, around.state, managed=ha is not None, passed_on=passed_on)
     if ha is not None:
-        if _is_storage_map_for_others(around.state, guest, request.storage_map):
-            request = replace(request, storage_map={})
-        request.require_nothing_ignored_by_ha(guest, conntrack.options_that_ha_passes_on(session, request, guest))
         queued = find_ha_move(session, guest, ha)
         if queued is not None:
             return _adopt(session, request, guest, queued)
     else:
-        request.require_fitting_type(guest)
         conntrack.require_support(session, request, guest, before)
-    jobs = _read_replication_jobs(session, guest, before)
     rules = rules_applied_to(guest.sid, read.ha_rules(session)) if ha is not None else ()
     state = around.state
     if state is None and request.preflight == "skip" and not request.eject:
         state = ClusterState()
     elif state is None:
         state = _snapshot_with_dependents(session, around, guest, request.targets, before)
-    check_storages(state, request.storage_map)
-    state = around.others.counted_in(state)
-    judged: list[tuple[MoveFacts, list[Finding]]] = []
-    placement = around.judge.placement
-    for name in request.targets:
-        target = find_node(around.seen, name)
-        storage_map = request.storage_map
-        if ha is None:
-            options = replace(around.judge, storage_map=storage_map)
-            storage_map = options.storage_map_of(state, guest.vmid, name, same_pool=request.same_pool)
-        facts = MoveFacts(
-            guest=guest,
-            target=replace(target, cordon=(state.node(name) or target).cordon),
-            mode=mode,
-            precondition=before,
-            ha=ha,
-            replication=jobs,
-            with_local_disks=request.with_local_disks,
-            storage_map=storage_map,
-            eject=request.eject,
-            rules=rules,
-            state=state,
-            thresholds=around.judge.thresholds,
-            arriving=(_guests_going_to(name, around.arriving) | around.others.arriving_on(name)) - {guest.vmid},
-            placement=placement,
-            following=_guests_going_to(name, around.following) & placement.partners(guest.vmid),
-            homeward=around.judge.homes.get(guest.vmid) == name,
-            terms=around.judge.terms,
-            max_pause=request.max_pause,
-            whereabouts=around.whereabouts,
-        )
-        findings = [] if request.preflight == "skip" else list(judge_move(facts))
-        if around.judges_cluster and request.preflight != "skip":
-            findings += judge_cluster_scope(state, around.judge, {guest.node, name}, [guest])
-        judged.append((facts, findings))
-        if _is_as_planned(request, around.planned, facts, findings):
-            # On another target, the guest might take the room that the plan has for others.
-            judged = judged[-1:]
-            break
-        if _rank_target(request, facts, findings) == _BEST:
-            break
-    facts, findings = min(judged, key=lambda item: _rank_target(request, *item))
-    is_blocked, _is_risky, _grade = _rank_target(request, facts, findings)
-    if is_blocked:
-        raise _blocked_error(guest, request, judged)
-    if len(request.targets) > 1:
-        log.info("%s goes to %s, because %s", guest.label, facts.target.name, _explain_choice(request, judged))
+    jobs = _read_replication_jobs(session, state, guest, before)
+    choice = judge_targets(request, around, state, GuestEvidence(guest, before, ha, jobs=jobs, rules=rules), mode)
+    if choice.is_blocked:
+        raise choice.refusal()
+    facts, findings = choice.best
     moving = MoveHandle.of(guest, facts.target.name, mode=mode, was_running=before.running, ha=facts.managed)
     moving.since = ha.timestamp if ha is not None else 0
     moving.storage_map = facts.needed_storage_map
@@ -382,116 +299,19 @@ def _choose_target(session: Session, request: MoveRequest, around: MoveContext, 
     )
 
 
-def _is_storage_map_for_others(state: ClusterState | None, guest: Guest, storage_map: Mapping[str, str]) -> bool:
-    """Return whether the guest is one of several, and has no local storage that their storage map concerns."""
-    config = state.config(guest.vmid) if state is not None else None
-    if state is None or config is None:
-        return False
-    local = config.storages - {storage.id for storage in state.storages if storage.shared}
-    return not local or ("" not in storage_map and local.isdisjoint(storage_map))
-
-
-def _explain_choice(request: MoveRequest, judged: Sequence[tuple[MoveFacts, Sequence[Finding]]]) -> str:
-    """Return for the trace the drawbacks of each target that was judged."""
-    notes = []
-    for facts, findings in judged:
-        is_blocked, is_risky, grade = _rank_target(request, facts, findings)
-        drawbacks = {"blocked": is_blocked, "risky": is_risky, **grade._asdict()}
-        found = [name.replace("_", " ") for name, value in drawbacks.items() if value]
-        ids = [finding.id for finding in findings if finding.severity is not Severity.INFO]
-        notes.append(f"{facts.target.name}: {', '.join([*found, *ids]) or 'no drawback'}")
-    return f"it is the first of the best in the given order ({'; '.join(notes)})"
-
-
-def _guests_going_to(node: str, targets: Mapping[int, str]) -> frozenset[int]:
-    return frozenset(vmid for vmid, target in targets.items() if target == node)
-
-
-def _is_as_planned(request: MoveRequest, planned: Move | None, facts: MoveFacts, findings: Sequence[Finding]) -> bool:
-    """Return whether a move has no drawback that its plan has not weighed.
-
-    Which guest gets the warning about assigned memory depends on the order of the arrivals.
-    """
-    if planned is None or planned.target != facts.target.name:
-        return False
-    weighed = {*planned.warnings, MEMORY.id}
-    new = [found for found in findings if found.severity is Severity.BLOCK or found.id not in weighed]
-    return _rank_target(request, facts, new) == _BEST
-
-
-def _rank_target(request: MoveRequest, facts: MoveFacts, findings: Sequence[Finding]) -> tuple[bool, bool, TargetGrade]:
-    """Return whether a target is blocked, whether it may do harm, and its grade."""
-    if request.preflight != "enforce":
-        return _BEST
-    blocked = bool(Options(request.accept).blocking(findings))
-    counted = [finding for finding in findings if finding.id not in request.accept]
-    replicas = {job.target for job in facts.replication if job.removing is None and job.target in request.targets}
-    jobs = [job for job in facts.replication if job.target in replicas]
-    grade = grade_by_findings(facts.target.name, replicas, counted, nodes_with_worse_copy(facts.state, jobs))
-    return blocked, any(finding.id in RISKS for finding in counted), grade
-
-
-def _read_precondition(session: Session, guest: Guest) -> Precondition:
+def read_precondition(session: Session, guest: Guest) -> Precondition:
+    """Return what Proxmox VE itself reports before a migration of the guest."""
     with ignoring(NotImplementedByRelease):
         return parse_precondition(session.get(f"{guest.path}/migrate"))
     # Containers on 8.4 have no such call.
     return Precondition(read.is_running(session, guest))
 
 
-def _choose_mode(guest: Guest, wanted: str, running: bool) -> Mode:
-    """Return the migration mode for the guest and the mode that was asked for.
-
-    :raises Invalid: the mode does not fit the guest.
-    """
-    mode = find_mode(guest, wanted, running)
-    if mode is Mode.OFFLINE and running:
-        state, remedy = "is running", "shut it down first"
-        if guest.condition is Condition.PAUSED:
-            state, remedy = "is paused", "resume it and shut it down first"
-        other_mode = "online" if guest.type == "qemu" else "restart"
-        raise Invalid(
-            f"{guest.label} {state} on {guest.node}, and mode is offline: {remedy}, or use mode {other_mode}."
-        )
-    return mode
-
-
-def _read_replication_jobs(session: Session, guest: Guest, before: Precondition) -> tuple[ReplicationJob, ...]:
-    """Return the replication jobs of the guest.
-
-    Replication needs local volumes; a VM without any costs no request.
-    """
-    if guest.type == "qemu" and not any(not disk.cdrom for disk in before.local_disks):
-        return ()
-    return read.replication_jobs(session, guest)
-
-
-def _blocked_error(guest: Guest, request: MoveRequest, judged: list[tuple[MoveFacts, list[Finding]]]) -> Blocked:
-    """Return the error that names the first blocking finding of each target."""
-    parts = []
-    everything: list[Finding] = []
-    for facts, findings in judged:
-        everything += findings
-        first, *more = Options(request.accept).blocking(findings)
-        parts.append(f"{facts.target.name}: {first.message} ({first.id}){and_more(len(more))}; {first.remedy}")
-    where = " nor to ".join(facts.target.name for facts, _findings in judged)
-    how = " while it runs" if judged[0][0].live else ""
-    return Blocked(
-        f"{guest.label} cannot migrate from {guest.node} to {where}{how}. {'. '.join(parts)}.{_offer(request, judged)}",
-        findings=[item.as_dict() for item in everything],
-        node=guest.node,
-    )
-
-
-def _offer(request: MoveRequest, judged: list[tuple[MoveFacts, list[Finding]]]) -> str:
-    """Return a sentence with the options that would let a VM move; empty if there are none."""
-    blocking = Options(request.accept).blocking
-    for facts, _findings in judged:
-        without_discs = replace(facts, eject=True)
-        eject = ["eject=true"] if without_discs.discs and not facts.eject else []
-        ways = [(eject, without_discs)] if eject else []
-        if facts.live:
-            ways.append(([*eject, "mode=restart"], replace(without_discs, mode=Mode.RESTART)))
-        for options, changed in ways:
-            if not blocking(judge_move(changed)):
-                return f" Or migrate it with {' and '.join(options)}."
-    return ""
+def _read_replication_jobs(
+    session: Session, state: ClusterState, guest: Guest, before: Precondition
+) -> tuple[ReplicationJob, ...]:
+    """Return the replication jobs of the guest. A VM without local volumes can keep a job, but cannot get a new one."""
+    may_get_job = guest.type == "lxc" or any(not disk.cdrom for disk in before.local_disks)
+    if may_get_job or state.jobs_of(guest.vmid):
+        return read.replication_jobs(session, guest)
+    return ()

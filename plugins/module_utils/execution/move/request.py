@@ -73,6 +73,9 @@ class MoveRequest:
     :ivar max_pause: the longest allowed pause of a live move in seconds; 0 for no limit.
     :ivar trim: whether to trim the VMs whose disks a live move has filled on LVM-thin.
     :ivar same_pool: whether a storage that the target lacks is replaced by its ID for the same pool.
+    :ivar stands_alone: whether the migrations are all that the user has asked for. Otherwise they are a step of work
+        that holds HA still, and that moves as many guests as it can.
+    :ivar left_off: the guests that failed restart migrations of the same task have left off, in earlier calls.
     """
 
     guest: str
@@ -98,6 +101,8 @@ class MoveRequest:
     proofs: Proofs = field(default_factory=Proofs)
     eject: bool = False
     same_pool: bool = False
+    stands_alone: bool = False
+    left_off: tuple[int, ...] = ()
 
     @property
     def restricted_options(self) -> list[Restriction]:
@@ -182,16 +187,12 @@ def from_options(options: Mapping[str, Any], connection: Connection) -> MoveRequ
         options,
         guest="",
         targets=targets,
+        stands_alone=True,
         storage_map=storage_map(options.get("target_storage")),
         accept=parse_accept(options, move_kinds()),
         proofs=Proofs.from_options(options),
         migration_network=_parse_network(network) if network is not None else None,
     )
-
-
-def format_storage_map(mapping: Mapping[str, str]) -> str:
-    """Return a storage map as Proxmox VE spells it, such as ``a:b,c``."""
-    return ",".join(f"{source}:{target}" if source else target for source, target in mapping.items())
 
 
 def _parse_network(value: str) -> str:

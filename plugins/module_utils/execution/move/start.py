@@ -20,6 +20,7 @@ from ...common.ignoring import ignoring
 from ...model.cluster.resources import Guest
 from ...model.guests.startup import HA_LIMIT_S, Startup, chosen_limit_s, parse_startup
 from ...model.moves.move import Mode
+from ...model.moves.storage_map import format_storage_map
 from ...work.engine import wait
 from ...work.owner import require_controller
 from ..guest.discs import take_out
@@ -27,7 +28,7 @@ from ..locate import read_resources
 from ..node.cordon import require_not_stopping, require_uncordoned
 from ..power.shutdown import may_set_limit, restart_parameters
 from .handle import MoveHandle
-from .request import MoveRequest, format_storage_map
+from .request import MoveRequest
 
 LOOK_FOR = 15.0
 """Seconds to look for a task that may have been started by a request without an answer."""

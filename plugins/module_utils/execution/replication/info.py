@@ -18,7 +18,7 @@ from ...api.errors import Invalid
 from ...api.read import cluster_time, replication_jobs
 from ...api.replication_log import read_job_log
 from ...api.session import Session
-from ...checks.replication import check_drill_guests
+from ...checks.replication import check_drill_guests, check_empty_jobs
 from ...common.grouped import group_by_key
 from ...common.propstring import natural_item_key, natural_sort_key, parse_size
 from ...model.cluster.resources import Guest, Resources
@@ -31,6 +31,7 @@ from ...planning.offsite.copies import offsite_copies, offsite_guests, unread_se
 from ...planning.replication.freshness import AgeLimits, Freshness, JobState, Run, judge_freshness, worst_state
 from ...work.engine import wait
 from ...work.record import Records
+from ..changes import warnings_of
 from ..guest.identity import read_deletions
 from ..locate import read_resources, validated_name
 from ..selector import Selector
@@ -155,7 +156,7 @@ def run(session: Session, request: InfoRequest) -> dict[str, Any]:
             judged.append(replace(item, state=state))
             rows.append(_job_result_row(judged[-1], start, look, request.bytes))
     known = {guest.vmid for guest in look.resources.guests}
-    return {
+    result = {
         "changed": False,
         "collected_at": look.now,
         "jobs": rows,
@@ -169,6 +170,10 @@ def run(session: Session, request: InfoRequest) -> dict[str, Any]:
         "offsite": offsite_rows(session, look, request.offsite, request.limits),
         "offsite_unread": unread_servers(request.offsite),
     }
+    empty = [found for guest in look.guests.values() for found in check_empty_jobs(look.state, guest)]
+    if empty:
+        result["warnings"] = warnings_of(empty)
+    return result
 
 
 def offsite_rows(

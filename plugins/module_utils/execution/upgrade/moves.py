@@ -39,7 +39,7 @@ from ..loans.ha_rules import rules_to_reenable
 from ..move.policy import resolve_placement
 from ..move.thin_space import add_up_thin_space
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
-from ..snapshot.link_speeds import with_link_speeds
+from ..snapshot.evidence import gather_evidence
 from . import loans, service, staying
 from .displaced import displaced_stayers
 from .effect import old_vms
@@ -330,7 +330,7 @@ def _read_state_when_idle(run: UpgradeRun, homes: Mapping[int, str]) -> tuple[Cl
     wait_for_tasks(run.task, all_backups=True)
     wait_for_moves(run.task, homes)
     await_ha_rules(run)
-    state = with_link_speeds(run.session, collect_snapshot(run.session, SnapshotParts(EVERYTHING | {"history"})))
+    state = gather_evidence(run.session, SnapshotParts(EVERYTHING | {"history"}))
     state = state.with_least_memory(planned_memory([run.lease.record]))
     policy = resolve_placement(run.request.policy(run.progress.choices, {}), state.guests, state.nodes)
     return state, policy.with_debts(run.lease.record.homes, run.lease.record.changes)

@@ -21,10 +21,9 @@ from ...model.records.record import RecordedGuest, WorkRecord, format_utc, memor
 from ...model.software.hypervisor import Versions, differing_versions
 from ...model.software.version import version_sort_key
 from ...model.state import ClusterState
-from ...planning.placement.flooding import flooding_findings
-from ...planning.placement.ha_limits import ignored_limit_findings
 from ...planning.placement.home import terraform_warnings
 from ...planning.placement.plan import Plan, StepKind
+from ...planning.placement.plan_findings import plan_findings
 from ...planning.placement.policy import Pinned
 from ...planning.placement.refusal import plan_refusal_message
 from ...planning.preflight import check_cluster
@@ -47,8 +46,8 @@ from ..node.ready import NODE_CHECKS
 from ..packages import major
 from ..packages.apt import Apt
 from ..power.recorded import start_left_off
-from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
-from ..snapshot.link_speeds import with_link_speeds
+from ..snapshot.collect import EVERYTHING, SnapshotParts
+from ..snapshot.evidence import gather_evidence
 from . import drain_hooks, effect, homes, lock_pool, removed, roles, versions
 from .baseline import refuse_late_failures
 from .policy import NEEDS, require_complete_snapshot
@@ -278,10 +277,8 @@ def _make_plan(
         wait_for_moves(task, away)
     may_move = earlier is not None or choices.restart_only or bool(away) or not _is_up_to_date(needs)
     parts = SnapshotParts(EVERYTHING | {"history", "ceph"}, thin_metadata=may_move, all_pending=may_move)
-    state = collect_snapshot(task.session, parts)
+    state = gather_evidence(task.session, parts, source="" if may_move else None)
     require_complete_snapshot(state)
-    if may_move:
-        state = with_link_speeds(task.session, state)
     state = after_temporary_tasks(state).with_least_memory(planned_memory([debts]))
     if batch := task.request.batch:
         state = state.with_least_memory({int(vmid): size * 2**20 for vmid, size in batch.memory_mib.items()})
@@ -325,9 +322,7 @@ def _make_plan(
         task.report.say(f"The upgrade may have to wait, because {describe_tasks(busy)}.")
     for text in terraform_warnings(new_plan, state, policy.judge.placement):
         task.report.say(text, "yellow")
-    warnings = flooding_findings(new_plan, new_plan.moves, state, policy.judge)
-    warnings += ignored_limit_findings(new_plan.moves, state, policy)
-    for found in warnings:
+    for found in plan_findings(new_plan, new_plan.moves, state, policy):
         task.report.say(f"Warning: {format_warning(found.as_dict())}", "yellow")
     if new_plan.problems:
         raise Blocked(

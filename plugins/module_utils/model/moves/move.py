@@ -77,6 +77,8 @@ class MoveFacts:
     :ivar max_pause: the user's limit for the pause of a live move in seconds; 0 for none. Planners leave it out, so
         that no VM restarts to be spared a pause.
     :ivar whereabouts: what the same work does with other guests; None while a plan has yet to decide that.
+    :ivar must_stay: whether the guest has to stay on the target although nothing holds HA still.
+    :ivar sent_before: the guests that the same call has asked HA to bring to the target. A plan keeps HA rules itself.
     """
 
     guest: Guest
@@ -101,6 +103,8 @@ class MoveFacts:
     terms: ShutdownTerms = field(default_factory=ShutdownTerms)
     max_pause: float = 0.0
     whereabouts: Whereabouts | None = field(default_factory=Whereabouts)
+    must_stay: bool = False
+    sent_before: frozenset[int] = frozenset()
 
     @classmethod
     def for_start(cls, shutdown: GuestShutdown, node: Node) -> MoveFacts:

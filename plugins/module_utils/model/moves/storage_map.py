@@ -92,3 +92,8 @@ def with_storages(config: GuestConfig, mapping: Mapping[str, str]) -> GuestConfi
     if in_snapshots:
         in_snapshots = tuple(SnapshotDisk(moved(item.disk), item.snapshots) for item in in_snapshots)
     return replace(config, disks=tuple(map(moved, config.disks)), snapshot_disks=in_snapshots)
+
+
+def format_storage_map(mapping: Mapping[str, str]) -> str:
+    """Return a storage map as Proxmox VE spells it, such as ``a:b,c``."""
+    return ",".join(f"{source}:{target}" if source else target for source, target in mapping.items())

@@ -8,7 +8,9 @@ from collections.abc import Iterable, Sequence
 
 from ...checks.corosync_link import LongCopy, check_long_copies
 from ...checks.finding import Finding
+from ...model.moves.move import MoveFacts
 from ...model.state import ClusterState
+from .estimate import Rates, estimate_move
 from .ha_limits import batches_of_ha, running_at_once
 from .options import Options
 from .plan import Move, Plan
@@ -31,6 +33,16 @@ def flooding_findings(plan: Plan, moves: Iterable[Move], state: ClusterState, op
     found = check_long_copies(
         state, copies, at_once=max(at_once, by_ha), by_ha=by_ha, bwlimit=options.bwlimit, thresholds=options.thresholds
     )
+    return [item for item in found if item.id not in options.accept]
+
+
+def flooding_findings_of_move(move: MoveFacts, options: Options) -> list[Finding]:
+    """Return the same for the only move of a call, whose guest is not read before its turn."""
+    rates = Rates.of(move.state, options.thresholds)
+    if move.config is None or estimate_move(move, rates).bytes < LONG_S * rates.rate:
+        return []
+    copies = [LongCopy(move.guest.label, move.guest.node, move.target.name, ha=move.managed)]
+    found = check_long_copies(move.state, copies, at_once=1, bwlimit=options.bwlimit, thresholds=options.thresholds)
     return [item for item in found if item.id not in options.accept]
 
 

@@ -1,0 +1,85 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The plan for the guests that ``migrate`` or ``preflight`` names, and what is refused before the first one moves."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field, replace
+
+from ...api.errors import Invalid, MobilityError, Unsupported
+from ...api.session import Session
+from ...checks.finding import Finding
+from ...common.ignoring import log_ignored
+from ...model.cluster.resources import Guest, Resources
+from ...model.moves.move import Mode
+from ...model.state import ClusterState
+from ...planning.placement.plan import Move, Plan
+from ...planning.placement.plan_findings import plan_findings
+from ...planning.placement.policy import Policy
+from ...planning.placement.spread import plan_spread
+from ..move.prepare import decide_move
+from ..move.request import MoveRequest
+from ..move.targets import MoveContext, choose_mode, fit_request
+
+
+@dataclass(slots=True)
+class SelectedMoves:
+    """The guests of one call that are not on a target yet, with their plan.
+
+    :ivar is_single: whether the call names one guest. That one is read in its turn, and not judged by ``state``.
+    :ivar arriving: the targets of the moves that have passed their checks so far, by VMID.
+    """
+
+    state: ClusterState
+    guests: Sequence[Guest]
+    request: MoveRequest
+    policy: Policy
+    is_single: bool
+    plan: Plan = field(init=False)
+    arriving: dict[int, str] = field(default_factory=dict)
+
+    def __post_init__(self) -> None:
+        restart = self.request.mode == Mode.RESTART.value
+        self.plan = plan_spread(self.state, self.guests, self.policy, restart=restart, in_order=self.is_single)
+
+    def findings(self) -> list[Finding]:
+        """Return the findings about the plan as a whole. A single move has them among its own."""
+        if self.is_single:
+            return []
+        return plan_findings(self.plan, self.plan.moves, self.state, self.policy)
+
+    def in_turn(self, seen: Resources) -> Iterator[tuple[Move, MoveRequest, MoveContext]]:
+        """Yield each move with what judges it as if those in ``arriving`` had been made."""
+        following = {move.guest: move.target for move in self.plan.moves}
+        around = MoveContext(self.state, seen, self.arriving, judge=self.policy.judge, following=following)
+        if self.is_single:
+            around = MoveContext(None, seen, judge=self.policy.judge, timed=True, is_only_move=True)
+        for move in self.plan.moves:
+            yield move, replace(self.request, guest=str(move.guest), targets=(move.target, *move.others)), around
+
+    def option_refusal(self, guest: Guest) -> MobilityError | None:
+        """Return why the options do not work for a guest, by the snapshot."""
+        shared = None if self.is_single else self.state
+        try:
+            choose_mode(guest, self.request.mode, guest.running)
+            fit_request(self.request, guest, shared, managed=self.state.managed(guest))
+        except (Invalid, Unsupported) as refusal:
+            return refusal
+        return None
+
+    def read_option_refusals(self, session: Session, seen: Resources) -> dict[int, MobilityError]:
+        """Return by VMID why the options do not work. The list of guests lags, so each suspect is asked."""
+        around = MoveContext(self.state, seen, judge=self.policy.judge)
+        refusals: dict[int, MobilityError] = {}
+        for guest in self.guests:
+            if self.option_refusal(guest) is None and not self.request.with_conntrack_state:
+                continue
+            try:
+                decide_move(session, replace(self.request, guest=str(guest.vmid)), around)
+            except (Invalid, Unsupported) as refusal:
+                refusals[guest.vmid] = refusal
+            except MobilityError as error:
+                # That is about this guest alone, and may have passed when its turn comes.
+                log_ignored(error)
+        return refusals

@@ -1,0 +1,19 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The findings about a plan as a whole, whichever command has made it."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from ...checks.finding import Finding
+from ...model.state import ClusterState
+from .flooding import flooding_findings
+from .ha_limits import ignored_limit_findings
+from .plan import Move, Plan
+from .policy import Policy
+
+
+def plan_findings(plan: Plan, moves: Collection[Move], state: ClusterState, policy: Policy) -> list[Finding]:
+    """Return what only shows when these moves of a plan are seen together."""
+    return [*flooding_findings(plan, moves, state, policy.judge), *ignored_limit_findings(moves, state, policy)]
