@@ -22,6 +22,8 @@ def failure_result(error: MobilityError, writes: Writes) -> dict[str, Any]:
     failure = error.failure()
     findings = failure.pop("findings", [])
     result = {"failed": True, "changed": bool(failure.get("changed")), "msg": error.message, "failure": failure}
+    if writes.warnings:
+        result["warnings"] = list(dict.fromkeys(writes.warnings))
     return with_changes(result | {"findings": findings}, writes, refusal=error.is_refusal)
 
 

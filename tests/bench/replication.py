@@ -7,10 +7,14 @@ from __future__ import annotations
 from typing import Any
 
 from tests.helpers.adhoc import call
+from tests.helpers.by_token import succeeds
+from tests.helpers.client import Lab
 from tests.helpers.harness import running_lab
+from tests.helpers.wire import scratch
 
 NODES = [f"pve{number}" for number in range(1, 9)]
-MUST_BE_ZERO = ("replication_second_run_changed",)
+MUST_BE_ZERO = ("replication_second_run_changed", "replication_loop_over_twice_the_requests")
+LOOP = 300
 GUESTS = 500
 CANNOT = 3
 """Guests of which each run has to look again whether they can be replicated by now."""
@@ -63,4 +67,23 @@ def measure(tiny: bool = False) -> dict[str, float]:
         "replication_second_run_changed": len(changed) + bool(second.result["changed"]),
         "replication_second_run_requests": second.requests,
         "replication_second_run_limit": len(NODES) + 10,
+        **loop(6 if tiny else LOOP),
+    }
+
+
+def loop(size: int) -> dict[str, float]:
+    """Return the requests of ``replication_job`` for guests of four nodes and an empty target, before any copy."""
+    layout = cluster(size + CANNOT)
+    vmids = list(layout["guests"])[CANNOT:]
+    for vmid, guest in layout["guests"].items():
+        guest |= {"node": NODES[vmid % 4], "ha": False}
+    lab = Lab.from_dict(layout)
+    with scratch():
+        sent = [
+            succeeds(lab, "replication_job", guest=str(vmid), target=NODES[-1], shells=False)["sent"] for vmid in vmids
+        ]
+    return {
+        "replication_loop_first_requests": sent[0],
+        "replication_loop_last_requests": sent[-1],
+        "replication_loop_over_twice_the_requests": sent[-1] > 2 * sent[0],
     }

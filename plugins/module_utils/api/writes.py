@@ -18,11 +18,13 @@ class Writes:
     :ivar made: whether a write was accepted, or may have been.
     :ivar mention_none: whether the message of a refusal is to say that nothing was changed.
     :ivar off: the guests that stay shut down if the task ends now, by the title of their record.
+    :ivar warnings: the warnings about what the task writes. Its result has them even if it fails.
     """
 
     made: bool = False
     mention_none: bool = True
     off: dict[str, tuple[int, ...]] = field(default_factory=dict)
+    warnings: list[str] = field(default_factory=list)
 
     def note(self, path: str, params: Mapping[str, Any]) -> None:
         """Mark that a write was made, unless it only pings a guest, asks its monitor, or keeps the record of work."""

@@ -25,6 +25,7 @@ from ...planning.drift.found import REPLICAS, FoundCluster
 from ...planning.drift.predicted_state import with_replicas
 from ...planning.drift.replicas import Replicas, compare_replicas, describe_job_change, describe_jobs
 from ...planning.placement.estimate import Rates
+from ...planning.replication.losses import ha_loss_warnings
 from ...planning.replication.replica_set import pending_removal_warning
 from ...work.engine import wait
 from ..replication import job as replication_job
@@ -184,6 +185,21 @@ class ReplicaSteps:
         removed = [self.items[vmid] for vmid, step in self.removals.items() if not step.why]
         return with_replicas(state, added, removed)
 
+    def warn_of_ha_losses(self, future: ClusterState) -> None:
+        """Add to each removal what HA loses by it.
+
+        :param future: the cluster with the jobs and the HA rules that the steps will leave.
+        """
+        losing = {vmid: step for vmid, step in self.removals.items() if not step.why and self.items[vmid].guest.managed}
+        if not losing:
+            return
+        wanted = SnapshotParts(frozenset({"guest_configs"}), Selector(frozenset(losing)))
+        configs = self.run.session.retry(partial(collect_snapshot, self.run.session, wanted)).guest_configs
+        future = replace(future, guest_configs=configs)
+        for vmid, step in losing.items():
+            item = self.items[vmid]
+            step.warnings += ha_loss_warnings(future, item.guest, item.extra, future.jobs_of(vmid))
+
     def removals_by_node(self) -> dict[str, list[ApplyStep]]:
         return group_by_key((node, step) for vmid, step in self.removals.items() for node in self.items[vmid].extra)
 
@@ -296,7 +312,7 @@ def _request(items: Iterable[tuple[Replicas, bool]]) -> PolicyRequest:
         for item, removes in items
         if item.rule is not None
     ]
-    return PolicyRequest(tuple(rules), ha="ignore")
+    return PolicyRequest(tuple(rules), ha="ignore", warns_of_ha=False)
 
 
 def _enforce(run: ApplyRun, items: Sequence[tuple[Replicas, bool]]) -> dict[int, str]:

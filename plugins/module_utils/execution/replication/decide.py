@@ -23,23 +23,26 @@ from ...api.task_list import (
     guest_history,
 )
 from ...checks.finding import Severity
+from ...checks.refusal import describe_causes, format_refusal
 from ...checks.replication_jobs import new_job_obstacles
 from ...common.ignoring import ignoring
 from ...model.cluster.resources import Guest, Resources
 from ...model.records.recovery import holding_recovery_node
 from ...model.replication.jobs import ReplicationJob
 from ...model.replication.schedule import is_same_schedule
-from ...model.state import ClusterState
+from ...planning.replication.losses import lost_settings_warnings
 from ...planning.replication.replica_set import GuestPlan, plan_guest_jobs
 from ..changes import refuse_blocking
 from ..locate import find_guest, find_node, read_resources
 from ..rights import explain_not_found
+from .first_copies import FirstCopies, count_first_copies
 from .read import (
     check_rights,
     check_schedule,
     lack_of_space_findings,
     missing_base_findings,
     read_disks,
+    read_ha_losses,
     read_jobs,
     with_copy_verdicts,
     with_gap_warnings,
@@ -55,6 +58,11 @@ def decide_jobs(session: Session, request: ReplicationRequest) -> GuestPlan:
     :raises MobilityError: the jobs cannot be changed as wanted, or must not be.
     """
     resources = read_resources(session)
+    return check_jobs(session, resources, request, draft_jobs(session, resources, request))
+
+
+def draft_jobs(session: Session, resources: Resources, request: ReplicationRequest) -> GuestPlan:
+    """Return the plan of changes, still without its checks. Two requests."""
     nodes = {node.name: node for node in resources.nodes}
     guest = _resolve_guest(session, resources, request)
     jobs = read_jobs(session, guest, guest.node in nodes and nodes[guest.node].online)
@@ -71,12 +79,19 @@ def decide_jobs(session: Session, request: ReplicationRequest) -> GuestPlan:
     if request.present and request.nodes is None:
         replicas, remove = _current_replica_nodes(guest, jobs), ()
     todo = plan_guest_jobs(guest, replicas, jobs.values(), request.settings, nodes, remove=remove)
-    todo = replace(todo, wanted_cleanup=request.cleanup)
+    return replace(todo, wanted_cleanup=request.cleanup)
+
+
+def check_jobs(session: Session, resources: Resources, request: ReplicationRequest, todo: GuestPlan) -> GuestPlan:
+    """Return a plan of :func:`draft_jobs` with its warnings.
+
+    :raises MobilityError: the jobs cannot be changed as wanted, or must not be.
+    """
     schedule = request.settings.schedule
     if (
         request.present
         and schedule is not None
-        and not any(is_same_schedule(job.schedule, schedule) for job in jobs.values())
+        and not any(is_same_schedule(job.schedule, schedule) for job in todo.before.values())
     ):
         check_schedule(session, schedule)
     if todo.changes or (request.sync_now and todo.kept):
@@ -97,7 +112,9 @@ def decide_jobs(session: Session, request: ReplicationRequest) -> GuestPlan:
         refuse_blocking(f"{todo.guest.label} cannot be replicated", stale, frozenset(), "enforce")
     for change in todo.changes:
         require_target_unused(session, change, todo.cleanup(change.job, request.cleanup))
-    return replace(todo, gaps=(*todo.gaps, *warnings, *judge_deleted_replicas(session, todo, request.cleanup)))
+    warnings += judge_deleted_replicas(session, todo, request.cleanup)
+    losses = (*read_ha_losses(session, resources, [todo]), *lost_settings_warnings(todo, request.settings))
+    return replace(todo, gaps=(*todo.gaps, *warnings), losses=losses)
 
 
 def awaited_jobs(todo: GuestPlan, request: ReplicationRequest) -> list[ReplicationJob]:
@@ -115,10 +132,11 @@ def _add_copy_verdicts(
     state = read_disks(session, resources, [todo])
     (todo,) = with_copy_verdicts(session, state, [todo])
     state = replace(state, replication_jobs=tuple(todo.before.values()))
-    _refuse_impossible(session, state, todo, request)
+    coming = count_first_copies(session, resources, state, [todo])
+    _refuse_impossible(session, coming, todo, request)
     cloned = bool(todo.created) and any(config.bases for config in state.guest_configs)
-    (todo,) = with_gap_warnings(state, [todo], replication_jobs(session) if cloned else ())
-    return todo
+    (todo,) = with_gap_warnings(coming.state, [todo], replication_jobs(session) if cloned else (), coming.taken)
+    return replace(todo, deciding=tuple(coming.deciding))
 
 
 def _current_replica_nodes(guest: Guest, jobs: Mapping[str, ReplicationJob]) -> tuple[str, ...]:
@@ -180,29 +198,25 @@ def _resolve_target(session: Session, guest: Guest, target: str, jobs: Mapping[s
     )
 
 
-def _refuse_impossible(session: Session, state: ClusterState, todo: GuestPlan, request: ReplicationRequest) -> None:
+def _refuse_impossible(session: Session, coming: FirstCopies, todo: GuestPlan, request: ReplicationRequest) -> None:
     """Refuse new jobs that could not work, and first copies that would fill a pool.
 
     :raises Unsupported: Proxmox VE refuses any job of this guest.
     :raises Blocked: a target lacks a storage or space.
     """
-    targets = [job.target for job in todo.created]
-    first_copies = [*targets, *(job.target for job in todo.enabled if job.seen and not job.last_sync)]
-    if not first_copies:
+    if not todo.first_copies:
         return
+    state, targets = coming.state, [job.target for job in todo.created]
     found = new_job_obstacles(state, todo.guest, targets) if targets else []
-    if not found:
-        shortages = lack_of_space_findings(session, state, todo.guest, first_copies, {})
-        found = [item for item in shortages if item.id not in request.accept]
-    found = found or missing_base_findings(session, state, todo.guest, targets)
-    if not found and not request.repair:
-        found = [item for item in todo.old_volumes() if item.severity is Severity.BLOCK]
+    shortages = lack_of_space_findings(session, state, todo.guest, todo.first_copies, dict(coming.taken))
+    found += [item for item in shortages if item.id not in request.accept]
+    found += missing_base_findings(session, state, todo.guest, targets)
+    if not request.repair:
+        found += [item for item in todo.old_volumes() if item.severity is Severity.BLOCK]
     if found:
-        first = found[0]
-        refusal = Blocked if first.node else Unsupported
-        causes = "; ".join(item.message for item in found)
+        refusal = Blocked if found[0].node else Unsupported
         raise refusal(
-            f"{todo.guest.label} cannot be replicated: {causes} ({first.id}): {first.remedy}.",
+            format_refusal(f"{todo.guest.label} cannot be replicated", describe_causes(found)),
             guest=todo.guest.vmid,
             node=todo.guest.node,
             findings=[item.as_dict() for item in found],

@@ -4,7 +4,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import replace
 from typing import Any
 
@@ -16,7 +17,10 @@ from ...api.read import cluster_time
 from ...api.replication_log import read_failure
 from ...api.session import Session
 from ...checks.locks import stale_lock_remedy
+from ...checks.receiving_pool import HEADROOM
 from ...common.ignoring import ignoring
+from ...common.quantity import format_short_list
+from ...model.cluster.resources import Resources
 from ...model.replication.jobs import ReplicationJob
 from ...model.state import ClusterState
 from ...model.verdicts.replica import Replica, judge_replica
@@ -24,15 +28,19 @@ from ...planning.replication.repair import ReplicaRepair
 from ...planning.replication.replica_set import (
     GuestPlan,
     JobChange,
+    describe_change,
     diff_of_jobs,
     job_ids_by_change,
     job_plan_warnings,
     pending_removal_warning,
 )
+from ...work.claims import Claims
 from ...work.engine import poll_until_over, wait
 from ...work.report import SILENT, Report
 from ..datacenter.newest_node import newest_first
-from .decide import awaited_jobs, decide_jobs
+from ..locate import read_resources
+from .decide import awaited_jobs, check_jobs, decide_jobs, draft_jobs
+from .first_copies import read_coming
 from .read import (
     job_row,
     read_jobs,
@@ -45,6 +53,7 @@ from .request import ReplicationRequest
 from .runs import POLL
 from .writes import Raced, write_job_change
 
+FIRST_COPY_POLL_S = 30.0
 RACES = 4
 """How often another user may change the same jobs while they are being written."""
 
@@ -54,23 +63,29 @@ def run(session: Session, request: ReplicationRequest, report: Report = SILENT, 
 
     :param check: whether this is check mode, in which nothing is written.
     """
-    todo = decide_jobs(session, request)
-    if todo.changes:
+    resources = read_resources(session)
+    draft = draft_jobs(session, resources, request)
+    if draft.changes:
         newer = newest_first(session)
         if newer is not session:
             session = newer
-            todo = decide_jobs(session, request)
-    if not check:
-        todo = _replan_after_migration(session, request, todo)
-    discard = [todo.guest.vmid] if request.discard else []
-    planned = plan_repairs(session, todo.to_repair, discard) if request.repair else []
-    repairs = _apply_repairs(session, planned, report, check=check)
-    if check:
-        jobs, late = _predict_jobs(request, todo)
-        replicas = [_replica_verdict(session, todo, job) for job in jobs]
-        return _result(session, request, todo, replicas, todo.changes if request.wait else todo.due, late, repairs)
-    started = session.clock.monotonic()
-    replicator = _write_due_changes(session, request, todo)
+            draft = draft_jobs(session, resources, request)
+    discard = [draft.guest.vmid] if request.discard else []
+    with _checked_plan(session, resources, request, draft, report, check=check) as todo:
+        session.written.warnings += job_plan_warnings([todo])
+        planned = plan_repairs(session, todo.to_repair, discard) if request.repair else []
+        repairs = _apply_repairs(session, planned, report, check=check)
+        changes = todo.changes if request.wait else todo.due
+        for change in changes:
+            report.say(f"  {todo.guest.label}  {describe_change(todo, change)}")
+        if check:
+            jobs, late = _predict_jobs(request, todo)
+            replicas = [_replica_verdict(session, todo, job) for job in jobs]
+            return _result(session, request, todo, replicas, changes, late, repairs)
+        for loss in todo.losses:
+            report.say(f"  Warning: {loss}", "yellow")
+        started = session.clock.monotonic()
+        replicator = _write_due_changes(session, request, todo)
 
     def repair_after_failure(job: ReplicationJob) -> None:
         repairs.extend(
@@ -92,6 +107,50 @@ def run(session: Session, request: ReplicationRequest, report: Report = SILENT, 
         return _result(session, request, todo, replicas, replicator.done, [*replicator.warnings, *left], repairs)
 
     return session.retry(result)
+
+
+@contextmanager
+def _checked_plan(
+    session: Session,
+    resources: Resources,
+    request: ReplicationRequest,
+    draft: GuestPlan,
+    report: Report,
+    *,
+    check: bool,
+) -> Iterator[GuestPlan]:
+    """Yield the checked plan. Tasks with first copies take turns from their check to their write."""
+    if check or not draft.first_copies:
+        todo = check_jobs(session, resources, request, draft)
+        yield todo if check else _replan_after_migration(session, request, todo)
+        return
+    claims = Claims(session.clock, draft.nodes)
+    until = session.clock.monotonic() + request.timeout if request.timeout else None
+    may_wait = request.wait and HEADROOM.id not in request.accept
+    while True:
+        with claims.turn():
+            todo = decide_jobs(session, request)
+            is_moving = todo.migrating and bool(todo.changes)
+            if not is_moving and not (may_wait and todo.deciding):
+                yield todo
+                return
+        if is_moving:
+            _replan_after_migration(session, request, todo)
+        else:
+            may_wait = _await_first_copies(session, todo, until, report)
+
+
+def _await_first_copies(session: Session, todo: GuestPlan, until: float | None, report: Report) -> bool:
+    """Wait until the copies have ended that decide whether the new ones fit. Return False if the time is up."""
+    ids = {job.id for job in todo.deciding}
+    sources = {job.source for job in todo.deciding}
+    what = f"the first run of {format_short_list(sorted(ids))}, which may leave no space for its replica"
+    report.say(f"  {todo.guest.label}  waits for {what}")
+
+    def have_ended() -> bool:
+        return ids.isdisjoint(job.id for job in read_coming(session, sources))
+
+    return bool(wait(have_ended, session.clock, until, FIRST_COPY_POLL_S, what))
 
 
 def _apply_repairs(

@@ -26,8 +26,8 @@ from ...model.cluster.resources import Resources, describe_unnamed_guests
 from ...model.ha.ha_config import HaResource, HaRule, parse_groups_as_rules, parse_ha_resource, parse_ha_rule
 from ...model.replication.jobs import ReplicationJob
 from ...model.verdicts.replica import Replica
-from ...model.zfs.zfs_space import SpaceNeed
 from ...planning.replication.ha_rules import HaJudgement, plan_replica_ha_rules
+from ...planning.replication.losses import lost_settings_warnings
 from ...planning.replication.policy import PolicyRule, plan_policy
 from ...planning.replication.replica_set import GuestPlan, JobChange, diff_of_jobs, job_ids_by_change, job_plan_warnings
 from ...work.report import SILENT, Report
@@ -36,6 +36,7 @@ from ..datacenter.newest_node import newest_first
 from ..locate import find_node, read_resources
 from ..rights import Rights, recent_rights, require_privileges
 from ..snapshot.reader import Reader
+from .first_copies import count_first_copies
 from .policy_repairs import PolicyRepairs
 from .policy_request import PolicyRequest
 from .read import (
@@ -44,6 +45,7 @@ from .read import (
     lack_of_space_findings,
     missing_base_findings,
     read_disks,
+    read_ha_losses,
     with_copy_verdicts,
     with_gap_warnings,
 )
@@ -100,9 +102,14 @@ def run(session: Session, request: PolicyRequest, check: bool = False, report: R
     repairs = PolicyRepairs(session, request, report)
     repairs.prepare(first.resources, first.ready, check=check)
     first = todo = replace(first, plans=repairs.without_endangering_jobs(first.plans))
+    taken_away = _loss_warnings(session, request, first, resources, rules)
+    notes = [*unseen, *losses, *taken_away, *job_plan_warnings(first.plans), *_unmatched_rule_warnings(request, first)]
+    session.written.warnings += notes
     done = [change for item in first.ready for change in item.due] if check else []
     failed: list[dict[str, Any]] = []
     if not check:
+        for loss in taken_away:
+            report.say(f"  Warning: {loss}", "yellow")
         for _round in range(ROUNDS):
             failed.clear()
             if _write_plans(session, todo.ready, done, failed):
@@ -130,8 +137,22 @@ def run(session: Session, request: PolicyRequest, check: bool = False, report: R
         error = MobilityError(f"{what}. First error: {failed[0]['msg']}", **result, requests=session.sent)
         error.kind = failed[0]["kind"]
         raise error
-    notes = [*unseen, *losses, *job_plan_warnings(first.plans), *_unmatched_rule_warnings(request, first)]
     return result | {"requests": session.sent, "warnings": notes, "diff": diff_of_jobs(first.ready)}
+
+
+def _loss_warnings(
+    session: Session, request: PolicyRequest, todo: PolicyPlan, resources: list[HaResource], rules: list[HaRule]
+) -> list[str]:
+    """Return what guests lose with their removed jobs. HA loses nothing if the policy changes the guest's rule too."""
+    losing = [item for item in todo.ready if item.removed]
+    warnings = [text for item in losing for text in lost_settings_warnings(item, todo.rules[item.guest.vmid].settings)]
+    if request.ha == "create":
+        holders = {item.guest.sid: (item.guest.node, *item.targets) for item in losing if item.after}
+        adapted = {sid for rule in plan_replica_ha_rules(holders, resources, rules).proposals for sid in rule.added}
+        losing = [item for item in losing if item.guest.sid not in adapted]
+    if request.warns_of_ha:
+        warnings += read_ha_losses(session, todo.resources, losing)
+    return warnings
 
 
 def plan_jobs(session: Session, request: PolicyRequest) -> PolicyPlan:
@@ -174,7 +195,9 @@ def plan_jobs(session: Session, request: PolicyRequest) -> PolicyPlan:
         changing = with_copy_verdicts(session, state, [item for item in plans if item.guest.vmid in vmids])
         new_jobs = [job for item in changing for job in item.created]
         refused: dict[int, frozenset[str]] = {}
-        taken: dict[tuple[str, str], SpaceNeed] = {}
+        copyable = [item for item in changing if not new_job_obstacles(state, item.guest, item.first_copies)]
+        coming = count_first_copies(session, resources, state, copyable)
+        state, taken = coming.state, dict(coming.taken)
         for item in changing:
             targets = [job.target for job in item.created]
             found = new_job_obstacles(state, item.guest, targets) if targets else []
@@ -195,7 +218,7 @@ def plan_jobs(session: Session, request: PolicyRequest) -> PolicyPlan:
             _with_known_copies(item, copies) for item in plan_policy(resources.guests, rules, jobs, refused, nodes)
         ]
         planned = [*jobs, *(job for item in plans for job in item.created)]
-        plans = with_gap_warnings(state, plans, planned)
+        plans = with_gap_warnings(state, plans, planned, coming.taken)
         plans = [replace(item, gaps=(*item.gaps, *item.stale_volume_warnings())) for item in plans]
     return PolicyPlan(resources, rules=rules, plans=plans, cannot=cannot)
 

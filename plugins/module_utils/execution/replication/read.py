@@ -8,7 +8,7 @@ The cluster knows the settings of jobs. Only the node of their guest knows their
 from __future__ import annotations
 
 import itertools
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -35,6 +35,7 @@ from ...model.state import ClusterState
 from ...model.storage.disk import Disk, owner_of
 from ...model.verdicts.replica import Replica, judge_replica, replicated_disks, volumes_on_target
 from ...model.zfs.zfs_space import SpaceNeed
+from ...planning.replication.losses import ha_loss_warnings
 from ...planning.replication.replica_set import GuestPlan, effective_jobs
 from ..rights import read_rights, recent_rights, require_privileges
 from ..selector import Selector
@@ -278,13 +279,17 @@ def _may_have_replica(session: Session, finding: Finding) -> bool:
 
 
 def with_gap_warnings(
-    state: ClusterState, plans: Sequence[GuestPlan], jobs: Sequence[ReplicationJob]
+    state: ClusterState,
+    plans: Sequence[GuestPlan],
+    jobs: Sequence[ReplicationJob],
+    before: Mapping[tuple[str, str], SpaceNeed],
 ) -> list[GuestPlan]:
     """Return the plans with warnings about disks that their jobs will not copy, or that may not fit.
 
     :param jobs: the replication jobs of the whole cluster.
+    :param before: the space that the first copies of other jobs need, by node and pool.
     """
-    taken: dict[tuple[str, str], SpaceNeed] = {}
+    taken = dict(before)
     warned = []
     for plan in plans:
         found = [item for job in plan.created for item in check_replica_gaps(state, plan.guest, job, jobs)]
@@ -296,6 +301,20 @@ def with_gap_warnings(
         texts = {f"{item.message} ({item.id}); {item.remedy}." for item in found}
         warned.append(replace(plan, gaps=tuple(sorted(texts))))
     return warned
+
+
+def read_ha_losses(session: Session, resources: Resources, plans: Sequence[GuestPlan]) -> list[str]:
+    """Return warnings about HA-managed guests that lose a replica. Other plans cost no request."""
+    losing = [plan for plan in plans if plan.guest.managed and plan.removed]
+    if not losing:
+        return []
+    guests = Selector(frozenset(plan.guest.vmid for plan in losing))
+    wanted = SnapshotParts(PARTS | {"ha", "replication"}, guests, nodes=frozenset(plan.guest.node for plan in losing))
+    state = collect_snapshot(session, wanted, resources)
+    warnings = []
+    for plan in losing:
+        warnings += ha_loss_warnings(state, plan.guest, [job.target for job in plan.removed], plan.after.values())
+    return warnings
 
 
 MOST = 100

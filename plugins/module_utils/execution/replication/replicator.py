@@ -130,6 +130,7 @@ class Replicator:
             return []
         guest, targets = self.guest, list(self.runs)
         row: dict[str, Any] = {"vmid": guest.vmid, "name": guest.name, "state": "running", "source": guest.node}
+        row["kind"] = "replication"
         running = next((job for job in self.seen.values() if job.running and job.target in targets), None)
         if running is not None:
             return [row | {"target": running.target, "progress": self.progress.values()}]

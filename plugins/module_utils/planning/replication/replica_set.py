@@ -79,6 +79,8 @@ class GuestPlan:
     :ivar gaps: warnings about disks that its new jobs will not copy.
     :ivar copies: the verdict on the copy of each of :attr:`wanted`, by job ID. It is only read where it matters.
     :ivar wanted_cleanup: how the user wants jobs to be removed.
+    :ivar losses: warnings about what the guest loses with the removed jobs.
+    :ivar deciding: jobs of other guests whose first copies will show whether the new replicas fit.
     """
 
     guest: Guest
@@ -89,6 +91,8 @@ class GuestPlan:
     gaps: tuple[str, ...] = ()
     copies: Mapping[str, Replica] = field(default_factory=dict)
     wanted_cleanup: str = "full"
+    losses: tuple[str, ...] = ()
+    deciding: tuple[ReplicationJob, ...] = ()
 
     @property
     def targets(self) -> tuple[str, ...]:
@@ -119,6 +123,12 @@ class GuestPlan:
     def enabled(self) -> list[ReplicationJob]:
         """The existing jobs that are disabled, and are to be enabled."""
         return [job for job in self.kept if job.disabled and not self.after[job.id].disabled]
+
+    @property
+    def first_copies(self) -> list[str]:
+        """The targets that get their first copy by this plan."""
+        never_run = (job for job in self.enabled if job.seen and not job.last_sync)
+        return [job.target for job in (*self.created, *never_run)]
 
     @property
     def held(self) -> list[ReplicationJob]:
@@ -362,7 +372,7 @@ def job_plan_warnings(plans: Iterable[GuestPlan]) -> list[str]:
         guest = item.guest
         for job in item.held:
             held.setdefault(holding_recovery_node(job), []).append(job.id)
-        found += item.gaps
+        found += [*item.losses, *item.gaps]
         if item.replicas and guest.node not in item.replicas:
             found.append(
                 f"{guest.label} runs on {guest.node}, which is not one of its replicas ({', '.join(item.replicas)}):"
@@ -397,11 +407,25 @@ def pending_removal_warning(job: ReplicationJob, node: str) -> str:
     return f"Replication job {job.id} is marked for removal. Proxmox VE removes it when {node} is back."
 
 
+def describe_change(plan: GuestPlan, change: JobChange) -> str:
+    """Return the line for a job that is created, changed or removed."""
+    job = f"job {change.job.id} to {change.job.target}"
+    if change.before is None:
+        return f"create {job}: {_describe_job(change.job)}"
+    if change.after is not None:
+        return f"change {job}: {_describe_job(change.before)} → {_describe_job(change.after)}"
+    replica = "delete" if plan.removal_of(change.job) == "full" else "keep"
+    when = ", once another one is complete" if plan.awaits_copy(change.job) else ""
+    return f"remove {job}, and {replica} its replica{when}"
+
+
 def _describe_job(job: ReplicationJob) -> str:
     """Return a job's schedule, rate, state and comment in one line."""
     parts = [job.schedule, f"{job.rate:g} MB/s" if job.rate else "no limit"]
     if job.disabled:
         parts.append("disabled")
+    if job.skip_freeze:
+        parts.append("no freeze")
     if job.removing:
         parts.append("being removed")
     if job.comment:

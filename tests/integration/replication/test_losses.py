@@ -1,0 +1,103 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What a guest loses with a replica is reported before the write, and also if the task fails."""
+
+from unittest import mock
+
+import pytest
+
+from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
+from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.printer import sentence
+from tests.helpers import drift_case
+from tests.helpers.by_token import succeeds, task
+from tests.helpers.client import Lab
+from tests.helpers.wire import scratch
+
+MOVED = {"guest": "100", "replicas": ["pve1", "pve3"]}
+
+
+@pytest.fixture(autouse=True)
+def _own_folder():
+    with scratch():
+        yield
+
+
+def stage(allowed=("pve1", "pve2"), rule="pair", **job):
+    guest = {"node": "pve1", "disk": "local-zfs:2G", "ha": True, "replicate": {"pve2": job}}
+    rules = {rule: {"type": "node-affinity", "resources": ["vm:100"], "nodes": list(allowed), "strict": True}}
+    lab = Lab.from_dict({"nodes": ["pve1", "pve2", "pve3"], "guests": {100: guest}, "ha": {"rules": rules}})
+    lab.advance(240)
+    return lab
+
+
+@pytest.mark.parametrize("check", [False, True])
+@pytest.mark.parametrize(
+    ("module", "options", "finding"),
+    [
+        ("replication_job", MOVED, "ha-no-replica"),
+        ("replication_job", {"guest": "100", "state": "absent"}, "ha-local-disk"),
+        ("replication_policy", {"rules": [{"replicas": ["pve1", "pve3"]}]}, "ha-no-replica"),
+    ],
+)
+def test_the_replica_that_ha_needs_goes_with_a_warning(module, options, finding, check):
+    (warning,) = succeeds(stage(), module, check=check, features=["replication"], **options)["warnings"]
+    assert f"({finding})" in warning
+
+
+def test_a_replica_that_ha_does_not_need_goes_without_one():
+    assert succeeds(stage(allowed=("pve1", "pve3")), "replication_job", **MOVED)["warnings"] == []
+    own_rule = stage(rule="replicas-pve1-pve2")
+    assert (
+        succeeds(own_rule, "replication_policy", rules=[{"replicas": ["pve1", "pve3"]}], ha="create")["warnings"] == []
+    )
+
+
+def test_the_warning_names_the_settings_that_keep_a_moved_replica_as_it_was():
+    lab = stage(allowed=("pve1", "pve3"), schedule="*/2", rate=50)
+    (warning,) = succeeds(lab, "replication_job", check=True, **MOVED)["warnings"]
+    assert "schedule='*/2' and rate=50" in warning
+    assert succeeds(lab, "replication_job", schedule="*/2", rate="50", **MOVED)["warnings"] == []
+
+
+@pytest.mark.parametrize("check", [False, True])
+def test_each_job_has_a_line_before_the_first_write(check):
+    lab, lines = stage(), []
+    before = lab.get("/cluster/replication")
+
+    def say(text, _colour=None):
+        if lab.get("/cluster/replication") == before:
+            lines.append(text)
+
+    with mock.patch.object(SILENT, "say", say):
+        succeeds(lab, "replication_job", check=check, **MOVED)
+    assert "create job 100-1 to pve3" in lines[0] and "remove job 100-0 to pve2" in lines[1]
+    assert check or "(ha-no-replica)" in lines[2]
+
+
+def test_a_task_that_ends_early_keeps_its_warnings_and_speaks_of_replication():
+    with mock.patch.object(SILENT, "show") as show:
+        result = task(stage(), "replication_job", rate="1", timeout="100", **MOVED)
+    assert result["failure"]["kind"] == "timeout"
+    assert "(ha-no-replica)" in result["warnings"][0]
+    assert sentence(list(show.call_args.args[0])).startswith("1 replication continues")
+
+
+def test_a_refusal_lists_the_causes_of_the_guest_and_of_the_target():
+    storages = {
+        "tank": {"type": "zfspool", "pool": "tank", "size": "1T", "nodes": ["pve1"]},
+        "thin": {"type": "lvmthin", "vgname": "pve", "thinpool": "data", "size": "1T"},
+    }
+    guest = {"node": "pve1", "disks": {"scsi0": "tank:1G", "scsi1": "thin:1G"}}
+    lab = Lab.from_dict({"nodes": ["pve1", "pve3"], "storages": storages, "guests": {100: guest}})
+    result = task(lab, "replication_job", **MOVED)
+    _what, first, second = result["msg"].splitlines()
+    assert result["failure"]["kind"] == "unsupported"
+    assert "(replica-unsupported)" in first and "(replica-storage)" in second
+
+
+def test_the_plan_of_apply_has_the_warning_about_ha():
+    lab = stage()
+    wanted = drift_case.exported(lab)
+    wanted["replication_rules"][0]["replicas"] = ["pve1", "pve3"]
+    result = drift_case.run(lab, "apply", wanted=wanted, allow=["removals"], check=True)
+    assert "(ha-no-replica)" in str(result)
