@@ -50,7 +50,7 @@ class Journey:
         return Outcome(name, WRONG if why else verdict, self.is_finished, self.shutdowns(), why or self.refusal)
 
     def play(self, work):
-        """Return the reasons why the run is wrong. Here, nothing is excused."""
+        """Return the reasons why the run is wrong. Neither ``status`` nor a second lab excuses any."""
         with scratch(), connected(self.lab), mock.patch.object(os, "fsync", lambda _file: None):
             try:
                 getattr(self, f"_{work}")()
@@ -109,14 +109,8 @@ class Journey:
         vmid = self.dice.choice(list(self.homes))
         targets = [node for node in self.cluster.nodes if node != self.homes[vmid]]
         self.dice.shuffle(targets)
-        try:
-            self._controller().module("migrate", guest=[vmid], target=targets)
-        except Failed as failure:
-            # A preferred node only gets a warning. That HA has then taken the guest away is a true answer.
-            if "the HA manager migrated it" not in str(failure):
-                raise
-        else:
-            self._claim([] if self._places()[vmid] in targets else [(vmid, "has not migrated")])
+        self._controller().module("migrate", guest=[vmid], target=targets)
+        self._claim([] if self._places()[vmid] in targets else [(vmid, "has not migrated")])
 
     def _drain(self):
         maintenance = True if has_balancer(self.layout) else self.dice.choice((None, None, True))
