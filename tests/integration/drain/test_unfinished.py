@@ -7,6 +7,7 @@ from unittest import mock
 
 import pytest
 
+from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.request import ModeOptions
 from tests.helpers.by_token import succeeds, task
 from tests.helpers.client import Lab
 from tests.helpers.inprocess import Killed
@@ -62,13 +63,15 @@ def test_an_interrupted_drain_stops_the_next_node_until_it_is_finished_as_advise
 @pytest.mark.parametrize("ha", [False, True])
 def test_a_node_that_was_drained_for_maintenance_is_away_until_its_return(ha):
     lab = start(ha=ha)
-    succeeds(lab, "drain", node="pve2", maintenance=True)
-    succeeds(lab, "node_maintenance", node="pve2")
+    succeeds(lab, "drain", node="pve2", of_action={"mode": ModeOptions(wanted=True)})
     assert advice(lab) == {"node": "pve2", "state": "returned"}
     succeeds(lab, "drain", node="pve1")
 
 
-def test_a_play_that_never_returns_its_nodes_gets_a_warning():
-    lab = start()
-    succeeds(lab, "drain", node="pve2")
+@pytest.mark.parametrize("ha", [False, True])
+def test_a_play_that_never_returns_its_nodes_gets_a_warning(ha):
+    lab = start(ha=ha)
+    succeeds(lab, "drain", node="pve2", maintenance=True)
+    for state in ("active", "inactive"):
+        succeeds(lab, "node_maintenance", node="pve2", state=state)
     assert len(succeeds(lab, "cluster_ready", without=["pve1"])["warnings"]) == 1

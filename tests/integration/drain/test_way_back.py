@@ -120,6 +120,14 @@ def test_a_drain_that_borrows_failback_does_without_the_mode(options):
     assert places(lab)[100] != "pve1" and not is_in_maintenance(lab)
 
 
+def test_the_balancer_brings_no_container_back_during_a_long_copy():
+    guests = {101: {"ha": False, "disk": "tank:200G"}, 200: CONTAINER | {"memory": "8G"}}
+    guests |= {100 + number: {"node": f"pve{number}", "memory": "8G"} for number in (2, 3)}
+    lab = drained(guests, {"home": prefers("ct:200")}, datacenter=BALANCED)
+    (restart,) = tasks(lab, "vzmigrate")
+    assert restart.starttime > next(one.endtime for one in tasks(lab, "qmigrate") if one.id == "101") - 5
+
+
 def test_a_direct_caller_gets_its_guests_back_from_the_mode():
     lab = start({100: {}})
     assert succeeds(lab, "drain", node="pve1", pinned="auto", maintenance=True)["maintenance"] == [100]

@@ -2,10 +2,14 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """A recovery that succeeds has held each job that could overwrite the dead node's disks, and no module undoes that."""
 
+from unittest import mock
+
 import pytest
 
+from ansible_collections.pve.mobility.plugins.module_utils.execution.recovery.starts import Starter
 from tests.helpers.by_token import succeeds, task
 from tests.helpers.ha_rules import places, prefers
+from tests.helpers.inprocess import Killed
 from tests.helpers.recovery_case import alive, bring_back, copies, job_states, kill, recover, vm
 from tests.helpers.wire import scratch
 
@@ -40,6 +44,22 @@ def test_an_early_run_recovers_the_others_and_then_waits_for_the_choice_of_ha():
     lab.advance(60)
     starts = [one for one in lab.get("/cluster/tasks") if one["type"] == "qmstart" and one["node"] != "pve1"]
     assert [one["id"] for one in sorted(starts, key=lambda one: one["starttime"])] == ["101", "100"]
+
+
+@pytest.mark.parametrize("seconds", [30, 400], ids=["before HA", "after HA"])
+def test_the_jobs_are_held_before_any_guest_starts(seconds):
+    lab = kill(start({100: TWO_REPLICAS, 101: vm(disks={"scsi0": "nas:1G"}, replicate={})}), seconds=seconds)
+    with mock.patch.object(Starter, "start", side_effect=Killed), pytest.raises(Killed):
+        recover(lab)
+    lab.advance(400)
+    assert "pve1" in held_targets(lab)
+    assert not recover(lab, take_over=True).get("failed") and held_targets(lab) == ["pve1"]
+
+
+def test_nothing_is_to_be_held_if_the_quorum_went_with_the_node():
+    guest = vm(node="pve2", ha=True, replicate=copies(pve1="10m"))
+    lab = kill(start({100: guest}, nodes=["pve1", "pve2"]), seconds=600)
+    assert not recover(lab).get("failed")
 
 
 def test_the_job_of_a_guest_that_is_not_selected_is_held_too():
@@ -118,3 +138,9 @@ def test_node_maintenance_does_not_send_a_guest_over_its_kept_data(check):
     assert task(lab, "node_maintenance", node=node, check=check, features=["everyday"])["failure"]["kind"] == "blocked"
     assert succeeds(lab, "node_maintenance", node=other, check=check)["changed"]
     assert places(lab) == {100: node}
+
+
+def test_node_maintenance_is_also_refused_while_the_node_is_off():
+    lab = kill(start({100: TWO_REPLICAS}, node_defaults={"release": 9.3}), seconds=400)
+    recover(lab)
+    assert task(lab, "node_maintenance", node=places(lab)[100])["failure"]["kind"] == "blocked"

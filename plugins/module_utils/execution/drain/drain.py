@@ -482,7 +482,8 @@ class DrainRun:
         """Return the step that the record has until the node's return."""
         if verdict.failure and verdict.empty is False:
             return PARTLY_DRAINED
-        if self.request.maintenance and not self.view.cached_state().ha_resources:
+        # A direct caller may end its maintenance with node_maintenance alone, which leaves the record.
+        if self.request.mode and self.request.maintenance and not self.view.cached_state().ha_resources:
             return CLOSED
         return "drained"
 

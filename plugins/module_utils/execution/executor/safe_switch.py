@@ -9,12 +9,9 @@ from dataclasses import replace
 
 from ...api.errors import Blocked
 from ...api.session import Session
-from ...model.cluster.resources import Guest
-from ...model.ha.ha_config import allowed_nodes
 from ...model.records.record import MAINTENANCE_MODE
 from ...model.records.recovery import recover_node_command
 from ...planning.loans.loan import Loan
-from ...planning.loans.surroundings import Surroundings
 from ...work.record import Records
 from ..guest.kept_data import guests_with_kept_data
 from ..loans.surroundings import read_surroundings, with_ha_config
@@ -35,7 +32,8 @@ def require_safe_switch(session: Session, node: str, *, active: bool, among: Con
     returning = {guest.vmid for guest in replace(now, released=frozenset([node])).returning_to(node)}
     for guest, old in kept:
         if active:
-            is_exposed = guest.node == node and _may_be_sent_to(old, guest, now)
+            # Even if that node is off: a guest for which HA finds no other target waits for it.
+            is_exposed = guest.node == node
         else:
             is_exposed = old == node and (guest.vmid in returning or now.ha_nodes[guest.node].switched_on)
         if is_exposed:
@@ -44,9 +42,3 @@ def require_safe_switch(session: Session, node: str, *, active: bool, among: Con
                 f" {old}, over the data that its recovery keeps. When {old} is back, end that recovery first:"
                 f" {recover_node_command(old, 'returned')}"
             )
-
-
-def _may_be_sent_to(old: str, guest: Guest, now: Surroundings) -> bool:
-    """Return whether maintenance mode could send a guest to a node. One without another target waits for that node."""
-    others = {node.name for node in now.seen.nodes if node.name in now.online and not node.maintenance} - {guest.node}
-    return old in others or not allowed_nodes(now.rules_of(guest), others)

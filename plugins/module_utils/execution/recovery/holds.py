@@ -44,9 +44,6 @@ def holds_for(run: Recovery, rescue: Rescue) -> list[Hold]:
         all_jobs = effective_jobs(run.state.jobs_of(rescue.guest.vmid), rescue.guest.node)
         needed = (rescue.target, *rescue.newer_on)
         jobs += [replace(job, source=rescue.guest.node) for job in all_jobs if job.removing and job.target in needed]
-    if rescue.state == "ha":
-        # With several replicas, the run waits for HA's choice.
-        return [(job, run.node) for job in jobs if len(jobs) == 1]
     if rescue.state != "planned":
         return []
     newer = [(job, job.target) for job in jobs if job.target in rescue.newer_on]
@@ -85,6 +82,23 @@ def _note_job(run: Recovery, job_id: str, after: ReplicationJob | None) -> None:
     others = (job for job in run.state.replication_jobs if job.id != job_id)
     run.state = replace(run.state, replication_jobs=(*others, *filter(None, [after])))
     run.result.changed = True
+
+
+def release_harmless(run: Recovery) -> None:
+    """Enable the held jobs to other replicas again, once it is known which job of a guest leads to the dead node."""
+    held, unsaved = held_jobs(run.record), set(unsaved_copies(run.record))
+    harmless = {}
+    for guest in filter(None, map(run.state.guest, {copy.vmid for copy in unsaved})):
+        jobs = jobs_of(run, guest)
+        if guest.node in run.state.offline or all(job.target != run.node for job in jobs):
+            continue
+        for job in jobs:
+            if job.id in held and job.target != run.node and RecordedGuest(job.guest, job.target) not in unsaved:
+                harmless[job.id] = job
+    if harmless and run.has_quorum and not run.check:
+        returns = run.give_back(loan for loan in loans_of_kind(run.record, HELD) if loan.subject in harmless)
+        for loan in returns.given:
+            _note_job(run, loan.subject, replace(with_holder(harmless[loan.subject], ""), disabled=False))
 
 
 def release(run: Recovery, nodes: Collection[str]) -> list[ReplicationJob]:

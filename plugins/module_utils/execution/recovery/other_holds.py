@@ -1,10 +1,10 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Finds the jobs to hold for the guests that the recovery does not move itself, but HA or an operator."""
+"""Holds the jobs of the guests that the recovery does not move itself, but HA or an operator."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from functools import partial
 
 from ...api import read
@@ -15,45 +15,46 @@ from ...common.quantity import format_short_list
 from ...model.cluster.resources import Guest
 from ...model.verdicts.replica import judge_replica
 from .context import Recovery
-from .holds import Hold, jobs_of
+from .holds import Hold, hold_jobs, jobs_of
 
 
-def holds_for_others(run: Recovery) -> list[Hold]:
-    """Return the jobs of the guests that may have been taken from the dead node. What it has of them is no replica.
+def hold_for_others(run: Recovery) -> list[str]:
+    """Hold the jobs of the guests that may have been taken from the dead node. What it has of them is no replica.
 
-    The run fails if that cannot be read.
+    :return: a sentence for each node whose jobs cannot be read.
     """
     state = run.state
     vmids = {job.guest for job in state.replication_jobs if run.node in (job.source, job.target)}
     guests = filter(None, map(state.guest, sorted(vmids - run.unmoved.keys())))
     found: list[Hold] = []
+    failures = []
     for node, there in group_by_key((guest.node, guest) for guest in guests if guest.node != run.node).items():
         try:
             found += _holds_on(run, node, there)
         except (ApiError, Lost) as error:
             labels = format_short_list([guest.label for guest in there])
-            run.result.failures.append(
+            failures.append(
                 f"Replication of {labels} may overwrite what {run.node} wrote last, so keep {run.node} off and run this"
                 f" again: {error.message}"
             )
-    return found
+    hold_jobs(run, found)
+    return failures
 
 
-def holds_for_stranded(run: Recovery) -> list[Hold]:
-    """Return all jobs of the guests that HA has left on the dead node. It takes them as soon as it finds a node."""
-    if run.check or not run.has_quorum or run.node not in run.state.offline:
-        return []
-    # These fail the run, and the next one sees where they are.
-    overdue = {row.vmid for row in run.result.guests.values() if row.state == "failed"}
-    guests = [guest for guest in run.state.guests_on(run.node) if run.state.managed(guest)]
-    return [(job, run.node) for guest in guests if guest.vmid not in overdue for job in jobs_of(run, guest)]
+def hold_for_ha(run: Recovery, but: Container[int]) -> None:
+    """Hold all jobs of HA's guests on the dead node. HA's choice of a replica decides which of them will lead there."""
+    guests = [guest for guest in run.state.guests_on(run.node) if run.state.managed(guest) and guest.vmid not in but]
+    if run.has_quorum:
+        hold_jobs(run, [(job, run.node) for guest in guests for job in jobs_of(run, guest)])
 
 
 def _holds_on(run: Recovery, node: str, guests: Sequence[Guest]) -> list[Hold]:
     """Return the jobs of these guests of one node that lead to the dead node, unless it provably has a replica."""
     managed = [guest for guest in guests if run.state.managed(guest)]
-    if not run.has_quorum and managed:
-        raise Lost("Without a quorum, jobs can neither be read nor held.")
+    # If the quorum went with the dead node, HA has recovered nothing.
+    had_quorum = run.state.offline != {run.node} or run.state.voting.qdevice
+    if not run.has_quorum and had_quorum and managed:
+        raise Lost("Jobs can only be held with a quorum. First bring back the other nodes or the QDevice.")
     if not run.has_quorum or (run.check and run.state.quorate is False):
         return []
     if node in run.state.offline:

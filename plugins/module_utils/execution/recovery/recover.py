@@ -40,7 +40,7 @@ from .finder import DiskFinder
 from .ha import await_recovery, give_back_to_ha, report_places, will_recover
 from .live_moves import with_live_moves
 from .misplaced import guests_ha_may_misplace, move_back_to_dead_node
-from .other_holds import holds_for_others, holds_for_stranded
+from .other_holds import hold_for_ha, hold_for_others
 from .parked import find_parked, owed_by_upgrade, plan_without_ha, take_parked
 from .proof import require_fit_to_fence, require_off, require_quorum
 from .receivers import WaitingReceivers
@@ -87,7 +87,8 @@ def recover(run: Recovery) -> None:
         elif not run.check and has_ha_guests:
             awaited = _guests_to_await(run) if ha_works else []
             rescues += _rescue_after_ha(run, awaited, {one.guest.vmid for one in misplaced})
-        holds.hold_jobs(run, [*holds_for_others(run), *holds_for_stranded(run)])
+        result.failures += hold_for_others(run)
+        holds.release_harmless(run)
         report_places(run)
     else:
         _report_duplicate_guests(run)
@@ -200,6 +201,9 @@ def _rescue(
     _record_planned_moves(run, planned, [item for item in items if item.guest.vmid not in movable], owed)
     if node in run.state.offline:
         holds.hold_jobs(run, [hold for rescue in rescues for hold in holds.holds_for(run, rescue)])
+        hold_for_ha(run, but=movable)
+        # The node may return while guests boot. What cannot be read now is tried again, and reported, at the end.
+        hold_for_others(run)
         hold_ha_still(run)
     stuck = move_back_to_dead_node(
         run, [movable[rescue.guest.vmid] for rescue in planned if rescue.guest.vmid in movable], before

@@ -74,7 +74,7 @@ NOOUT = "noout"
 PARTLY_DRAINED = "partly drained"
 """The step of a drain that has failed to empty its node."""
 CLOSED = "drained for maintenance"
-"""The step of a drain with ``maintenance=true`` in a cluster without HA, which has no such mode."""
+"""The step of the role's drain with ``maintenance=true`` in a cluster without HA, which has no such mode."""
 RESTORED = "restored"
 """The step of a drain whose node is back in service, and whose guests need not return."""
 
