@@ -6,12 +6,13 @@ from unittest import mock
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.execution.drain import prepare
+from ansible_collections.pve.mobility.plugins.module_utils.execution.drain import prepare, way_out
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.request import ModeOptions
 from pve_lab.pve.storage import Storages
 from tests.helpers.by_token import sh, succeeds, task
 from tests.helpers.client import Lab
 from tests.helpers.ha_rules import PARTNERS, places, prefers, tasks, without_failback
+from tests.helpers.inprocess import Killed
 from tests.helpers.recovery_case import STORAGES, bring_back, kill, recover
 from tests.helpers.wire import scratch
 from tests.integration.witness.limits import most_at_once
@@ -120,12 +121,24 @@ def test_a_drain_that_borrows_failback_does_without_the_mode(options):
     assert places(lab)[100] != "pve1" and not is_in_maintenance(lab)
 
 
+def is_balanced(lab):
+    return str(lab.get("/cluster/options")["crs"]["ha-auto-rebalance"]) == "1"
+
+
 def test_the_balancer_brings_no_container_back_during_a_long_copy():
-    guests = {101: {"ha": False, "disk": "tank:200G"}, 200: CONTAINER | {"memory": "8G"}}
-    guests |= {100 + number: {"node": f"pve{number}", "memory": "8G"} for number in (2, 3)}
-    lab = drained(guests, {"home": prefers("ct:200")}, datacenter=BALANCED)
-    (restart,) = tasks(lab, "vzmigrate")
-    assert restart.starttime > next(one.endtime for one in tasks(lab, "qmigrate") if one.id == "101") - 5
+    guests = {101: {"ha": False, "disk": "tank:200G"}} | dict.fromkeys(range(200, 204), CONTAINER | {"memory": "8G"})
+    lab = drained(guests, options={"features": ["everyday", "ha"], "shells": False}, datacenter=BALANCED)
+    assert len(tasks(lab, "vzmigrate")) == 4 and is_balanced(lab)
+
+
+@pytest.mark.parametrize("state", ["drained", "returned", "restored", "abandoned"])
+def test_each_end_of_a_drain_that_was_killed_resumes_the_balancer(state):
+    lab = start({100: {}}, datacenter=BALANCED)
+    with mock.patch.object(way_out, "turn_mode_on", side_effect=Killed), pytest.raises(Killed):
+        role(lab, "drained", pinned="auto", require_empty=True)
+    assert not is_balanced(lab) and "[format 10]" in lab.get("/pools")[0]["comment"]
+    assert not role(lab, state, pinned="auto", require_empty=True).get("failed")
+    assert is_balanced(lab) and is_in_maintenance(lab) is (state == "drained")
 
 
 def test_a_direct_caller_gets_its_guests_back_from_the_mode():

@@ -19,6 +19,7 @@ from ...model.cluster.resources import Guest
 from ...model.moves.move import changes_by_move
 from ...model.records.guest_changes import merge_changes
 from ...model.records.record import (
+    BALANCER_OFF,
     FAILBACK_OFF,
     RESTORED,
     RULE_DISABLED,
@@ -47,6 +48,8 @@ from .request import DrainRequest
 KIND = "drain"
 UNPROVEN = "failed-proof"
 """The flag of a guest that was shut down, and had failed its proof before."""
+_MAY_STAY_OFF = (FAILBACK_OFF, BALANCER_OFF)
+_SETTINGS = {RULE_DISABLED: "The HA rule", FAILBACK_OFF: "The failback of", BALANCER_OFF: "The option"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -159,8 +162,10 @@ class DrainRecord(ExitStack):
 
     @property
     def ha_loans(self) -> list[Loan]:
-        """The HA rules and the failback that the work has turned off. An upgrade gives its failback back itself."""
-        return loans_of_kind(self.record, *([RULE_DISABLED] if self.borrowed else [RULE_DISABLED, FAILBACK_OFF]))
+        """What the work has turned off in HA. An upgrade gives failback and the balancer back itself."""
+        if self.borrowed:
+            return loans_of_kind(self.record, RULE_DISABLED)
+        return loans_of_kind(self.record, RULE_DISABLED, FAILBACK_OFF, BALANCER_OFF)
 
     @property
     def released(self) -> list[str]:
@@ -168,7 +173,7 @@ class DrainRecord(ExitStack):
         return [] if any(self.subject in other.cordoned for other in self.others) else [self.subject]
 
     def give_back(self, report: Report, *, check: bool = False, ending: Iterable[Loan] | None = None) -> Returns:
-        """Turn HA rules and failback on again, where that is safe now.
+        """Turn HA rules, failback and the balancer on again, where that is safe now.
 
         :param ending: the loans to give back because the drain is given up, even if HA then migrates guests.
         """
@@ -176,17 +181,16 @@ class DrainRecord(ExitStack):
         if ending is None:
             # An account with fewer privileges than that of the drain still brings the guests back.
             lacks_right = self.ha_loans and not may_borrow_failback(self.session)
-            returns = give_back(lender, self.ha_loans, tolerated=[FAILBACK_OFF] if lacks_right else ())
+            returns = give_back(lender, self.ha_loans, tolerated=_MAY_STAY_OFF if lacks_right else [BALANCER_OFF])
         else:
-            returns = give_back(lender, ending, released=self.released, is_ending=True, tolerated=[FAILBACK_OFF])
+            returns = give_back(lender, ending, released=self.released, is_ending=True, tolerated=_MAY_STAY_OFF)
         lender.forget(returns.settled)
         for loan in returns.given if check else ():
-            what = "The HA rule" if loan.kind == RULE_DISABLED else "The failback of"
-            report.say(f"  {what} {loan.subject} will be enabled again")
+            report.say(f"  {_SETTINGS[loan.kind]} {loan.subject} will be enabled again")
         return returns
 
     def describe_loans(self) -> list[str]:
-        """Return a sentence for each HA rule or failback that is still off."""
+        """Return a sentence for each of HA's settings that is still off."""
         returns = give_back(Lender(self.records, None), self.ha_loans)
         sentences = returns.sentences(with_commands=False)
         for kept in still_owed(self.records, returns.given):

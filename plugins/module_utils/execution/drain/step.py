@@ -7,7 +7,7 @@ from __future__ import annotations
 from contextlib import closing
 from dataclasses import replace
 
-from ...api.errors import MobilityError, TransientError
+from ...api.errors import Blocked, MobilityError, PermissionDenied, TransientError, Unsupported
 from ...checks.pinned import STAYING_IS_SHORTER
 from ...common.codec import serialize
 from ...common.ignoring import ignoring
@@ -15,6 +15,7 @@ from ...common.propstring import natural_sort_key
 from ...common.quantity import format_count
 from ...model.records.record import planned_memory
 from ...planning.drain import plan_drain
+from ...planning.loans.loan import AUTO_REBALANCE
 from ...planning.placement.capacity import NO_MEMORY
 from ...planning.placement.plan import Fate, Move
 from ...planning.placement.progress import FAILED, MAINTENANCE
@@ -30,6 +31,7 @@ from ..executor.other_runs import OtherRuns
 from ..executor.state import RunState
 from ..executor.view import ClusterView
 from ..guest.discs import report_ejected, take_out
+from ..loans.balancer import pause_balancer
 from ..loans.failback import borrow_failback, failback_loans
 from ..loans.ha_rules import disable_rules
 from ..loans.lender import Lender
@@ -166,9 +168,18 @@ class DrainStep:
         """Keep HA from bringing back the guests that are about to leave their preferred node."""
         entries = (entry for entry in self.state.entries.values() if entry.open and entry.move.steered)
         if sids := {entry.guest.sid for entry in entries} - self._steered:
+            self._pause_balancer()
             borrow_failback(self.lender, failback_loans(self.session, sids))
             self._steered |= sids
             self.view.expire()
+
+    def _pause_balancer(self) -> None:
+        """Keep HA's balancer from bringing guests back until the role has turned maintenance mode on."""
+        options = self.view.cached_state().options
+        if self.request.mode and self.request.maintenance and options is not None and options.auto_rebalance:
+            # Without the pause, the drain migrates such a guest again.
+            with ignoring(Blocked, PermissionDenied, Unsupported):
+                pause_balancer(self.lender, [AUTO_REBALANCE])
 
     def pause(self) -> float:
         return POLL if self.moves.over else self.moves.pause()

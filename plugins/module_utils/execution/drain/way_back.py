@@ -20,7 +20,7 @@ from ...common.quantity import format_short_list, join_with_and
 from ...model.cluster.resources import Guest
 from ...model.ha.manager import MOVING
 from ...model.ha.timing import HA_NOTICES_S
-from ...model.records.record import FAILBACK_OFF, MAINTENANCE_MODE, merge_recorded_guests
+from ...model.records.record import BALANCER_OFF, FAILBACK_OFF, MAINTENANCE_MODE, merge_recorded_guests
 from ...model.state import ClusterState
 from ...planning.guest_actions import guest_rows
 from ...planning.ha_returns import (
@@ -190,7 +190,8 @@ class WayBack:
 
     def _require_fit_for_balancer(self, state: ClusterState) -> None:
         """:raises Blocked: HA's balancer may send a guest to the node that cannot start there."""
-        if state.options is None or not state.options.auto_rebalance:
+        is_on = state.options is not None and state.options.auto_rebalance
+        if not is_on and not loans_of_kind(self.work.record, BALANCER_OFF):
             return
         session, node = self.work.session, self.work.subject
         guests = guests_of_balancer(state, node, session.retry(partial(read.exempt_from_balancer, session)))

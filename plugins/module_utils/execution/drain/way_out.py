@@ -15,7 +15,7 @@ from typing import Any
 from ...api.errors import MobilityError
 from ...api.session import Session
 from ...common.ignoring import ignoring
-from ...model.records.record import FAILBACK_OFF
+from ...model.records.record import BALANCER_OFF, FAILBACK_OFF
 from ...planning.loans.loan import loans_of_kind
 from ...planning.placement.plan import Fate, parse_plan
 from ...planning.placement.policy import Pinned
@@ -23,6 +23,8 @@ from ...work.report import Report
 from ..executor import maintenance
 from ..executor.safe_switch import require_safe_switch
 from ..guest.closing import take_closing_look
+from ..loans.give_back import Returns, give_back
+from ..loans.lender import Lender
 from ..node.host import Host
 from . import drain
 from .maintenance_mode import with_switch
@@ -49,8 +51,22 @@ def leave_service(session: Session, request: DrainRequest, report: Report, *, ch
         require_safe_switch(session, request.node, active=True, among=running.union(result["maintenance"]))
         return result | {"changed": result["changed"] or foreseen["changed"]}
     if mode.is_delegated:
-        return result | {"switch_due": {"active": True}}
-    return turn_mode_on(session, wish, host, result, report)
+        result["switch_due"] = {"active": True}
+    else:
+        result = turn_mode_on(session, wish, host, result, report)
+    returns = _resume_balancer(session, request, report)
+    result["changed"] |= bool(returns.given)
+    result["warnings"] += returns.sentences(with_commands=False)
+    return result
+
+
+def _resume_balancer(session: Session, request: DrainRequest, report: Report) -> Returns:
+    """End the pause of HA's balancer. After a failure, it lasts until the drain is resumed or undone."""
+    with DrainRecord(session, request) as work:
+        lender = Lender(work.records, work.require_lease, report)
+        returns = give_back(lender, loans_of_kind(work.record, BALANCER_OFF), tolerated=[BALANCER_OFF])
+        lender.forget(returns.settled)
+    return returns
 
 
 def turn_mode_on(

@@ -3,44 +3,59 @@
 """Borrows HA's balancer, which would fill a drained node that is not in maintenance mode.
 
 A node drops the keys of datacenter.cfg that it does not know, and API hosts may be older than other nodes. So the
-option is read and written on the newest node.
+option is read and written on the newest node. A drain has no shell, and writes as ``cluster_options`` does.
 """
 
 from __future__ import annotations
 
 import json
 import re
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from functools import partial
 
 from ...api.errors import ApiError, MobilityError
+from ...api.read import datacenter_options
 from ...common.ignoring import ignoring
 from ...common.propstring import parse_bool
-from ...model.cluster.datacenter import current_options, format_property
+from ...model.cluster.datacenter import WantedOptions, current_options, format_property
 from ...model.records.record import BALANCER_OFF
 from ...model.software.release import parse_version
 from ...planning.loans.loan import BALANCER_KEYS, Loan
+from ..datacenter import cluster_options
+from ..datacenter.newest_node import newest_host
 from ..locate import read_resources
 from .lender import Lender
 
 
 def pause_balancer(lender: Lender, wanted: Collection[str] = BALANCER_KEYS) -> list[str]:
     """Record and turn off what makes HA migrate guests to the emptiest node. Return the keys that were on."""
-    node = _newest_node(lender)
-    crs = _read_crs(lender, node)
+    crs, write = _open_crs(lender)
     keys = [key for key in wanted if parse_bool(crs.get(key))]
     if keys:
         lender.record(Loan(BALANCER_OFF, key) for key in keys)
-        _write_crs(lender, node, crs | dict.fromkeys(keys, "0"))
+        write(crs | dict.fromkeys(keys, "0"))
     return keys
 
 
 def resume_balancer(lender: Lender, keys: Collection[str]) -> None:
     """Turn the keys on again, unless somebody has removed them."""
-    node = _newest_node(lender)
-    crs = _read_crs(lender, node)
+    crs, write = _open_crs(lender)
     if paused := [key for key in keys if key in crs and not parse_bool(crs[key])]:
-        _write_crs(lender, node, crs | dict.fromkeys(paused, "1"))
+        write(crs | dict.fromkeys(paused, "1"))
+
+
+def _open_crs(lender: Lender) -> tuple[dict[str, str], Callable[[dict[str, str]], None]]:
+    """Return the option ``crs``, and the function that writes it."""
+    if lender.host is None:
+        options = current_options(datacenter_options(newest_host(lender.session).session))
+        return dict(options.get("crs", {})), partial(_put_crs, lender)
+    node = _newest_node(lender)
+    return _read_crs(lender, node), partial(_write_crs, lender, node)
+
+
+def _put_crs(lender: Lender, crs: dict[str, str]) -> None:
+    lender.require_ownership()
+    cluster_options.run(lender.session, cluster_options.OptionsRequest(WantedOptions({"crs": crs})))
 
 
 def _newest_node(lender: Lender) -> str:

@@ -21,7 +21,7 @@ from ..cluster.resources import Guest, Node
 from ..guests.guest_config import MIB
 from .guest_changes import GuestChanges
 
-FORMAT = 9
+FORMAT = 10
 """The newest format of records. Only those that need it are written in it: see :func:`format_of`.
 
 Records of format 1 are only in nested pools, and are removed without a last revision.
@@ -33,7 +33,8 @@ Format 5 adds what was changed about guests, and upgrades with ``pinned=auto``.
 Format 6 adds what the start of a guest waits for: its storage servers, and its guest agent.
 Format 7 adds the guests that HA ignores during an upgrade of release 1.6.0, and the options changed about them.
 Format 8 adds failback that is turned off, and HA's balancer that is paused.
-Format 9 lets drains and recoveries borrow these too. An older release would not give them back.
+Format 9 lets recoveries borrow these too, and drains failback. An older release would not give them back.
+Format 10 lets drains pause the balancer.
 """
 PARENT_POOL = "pve-mobility"
 MAX_UNPACKED_BYTES = 2_000_000
@@ -66,7 +67,7 @@ BOOT_OPTIONS = "boot-options"
 FAILBACK_OFF = "ha-failback-off"
 """The flag of an HA resource whose failback work has turned off, with its group before Proxmox VE 9.0."""
 BALANCER_OFF = "ha-balancer-off"
-"""The flag of a key of the datacenter option ``crs`` that an upgrade has turned off."""
+"""The flag of a key of the datacenter option ``crs`` that work has turned off."""
 MAINTENANCE_MODE = "maintenance"
 """The flag of a node that work has put into HA maintenance mode."""
 NOOUT = "noout"
@@ -409,6 +410,8 @@ def format_of(record: WorkRecord) -> int:
     They would drop the changes of guests, the order of their starts or ``stay`` without a word, and take
     ``pinned=auto`` for a damaged record. They can do without ``memory_mib``.
     """
+    if record.kind == "drain" and any(flag.kind == BALANCER_OFF for flag in record.flags):
+        return 10
     if any(flag.kind in (FAILBACK_OFF, BALANCER_OFF) for flag in record.flags):
         return 9 if record.kind in ("drain", "recovery") else 8
     if record.kind == "upgrade" and any(flag.kind in (FROM_HA, BOOT_OPTIONS) for flag in record.flags):
