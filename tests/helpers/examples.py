@@ -236,7 +236,7 @@ class Reader:
             case ["pipx", "install", folder]:
                 # tests/system/package/test_lab.py installs it.
                 assert (CHECKOUT / folder / "pyproject.toml").is_file()
-            case [*command, ">", file]:
+            case [*command, ">", file] | [*command, ">", file, "||", "cat", _]:
                 self._run(command)
                 (self.folder / file).write_text(self.said, encoding="utf-8")
             case _:
