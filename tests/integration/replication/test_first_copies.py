@@ -65,6 +65,33 @@ def test_a_copy_that_has_partly_arrived_causes_neither_a_wait_nor_a_warning(stag
     assert lab.now - began < 30
 
 
+def test_a_loop_on_a_pool_with_room_neither_waits_nor_warns(stage):
+    lab = stage("200G")
+    began = lab.now
+    warnings = [text for vmid in VMIDS for text in replicate(lab, vmid, rate="10", shells=False)["warnings"]]
+    assert lab.now - began < 60 and [text for text in warnings if "needed" in text] == []
+
+
+def test_check_mode_refuses_what_a_running_copy_leaves_no_room_for(stage):
+    lab = stage("15G")
+    replicate(lab, 100, rate="10")
+    lab.advance(200)
+    assert replicate(lab, 101, check=True)["failure"]["kind"] == "blocked"
+
+
+@pytest.mark.parametrize("node", ["pve2", "pve3"], ids=["target", "source"])
+def test_a_first_copy_that_a_node_failure_has_ended_still_counts(stage, node):
+    lab = stage("15G")
+    replicate(lab, 101, rate="10")
+    lab.advance(100)
+    lab.cluster.power_off(lab.cluster.nodes[node])
+    lab.advance(30)
+    if node == "pve2":
+        lab.cluster.power_on(lab.cluster.nodes[node])
+        lab.advance(180)
+    assert "(replica-space)" in " ".join(replicate(lab, 100)["warnings"])
+
+
 def test_a_token_that_sees_no_data_gets_a_warning(stage):
     lab = stage("200G")
     results = [replicate(lab, vmid, features=["replication"], shells=False) for vmid in VMIDS]

@@ -3,7 +3,7 @@
 """The first copies that other jobs still have to make. A pool shows their space as free until they arrive.
 
 Requests: 1 for the jobs, and 1 for each node with a job to the same target. If copies are still to come, 1 for each
-storage of their nodes. If space may get short, 1 for each of a few guests, and for each of their disks.
+storage of their nodes. If space may get short, 1 for each of their guests, and for each of their disks.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ from ..rights import recent_rights
 from ..zfs.reservations import read_zvols
 
 MOST_MEASURED = 4
-"""The copies whose guests are read one by one. The others count at their worst, so a long loop gets no slower."""
+"""The copies whose guests are read one by one if no list shows their volumes. More are only read to rule out a wait."""
 _FULL_PERCENT = 1
 
 
@@ -66,11 +66,13 @@ def count_first_copies(
     online = {node.name for node in resources.nodes if node.online}
     # The settings of a job may name a node that its guest has left.
     jobs = [job for job in read.replication_jobs(session) if job.target in new and job.guest in guests]
-    coming = read_coming(session, {guests[job.guest].node for job in jobs} & online)
+    unsynced = read_unsynced(session, {guests[job.guest].node for job in jobs} & online)
+    coming = [job for there in unsynced.values() for job in there]
+    unread = [job for job in jobs if guests[job.guest].node not in unsynced and not (job.disabled or job.removing)]
     if coming:
         # Their volumes grow.
         session.zvols.clear()
-    reading = _Reading(session, found, guests)
+    reading = _Reading(session, found, guests=guests, unread=unread)
     for target, own in new.items():
         others = [job for job in coming if job.target == target and job.guest in guests]
         own_storages = {disk.storage for guest in own for disk in replicated_disks(state, guest.vmid)}
@@ -83,22 +85,32 @@ def count_first_copies(
     return found
 
 
-def read_coming(session: Session, nodes: Iterable[str]) -> list[ReplicationJob]:
-    """Return the jobs of these nodes whose first copy runs, or is about to. One that fails may never make it."""
-    jobs: list[ReplicationJob] = []
+def read_unsynced(session: Session, nodes: Iterable[str]) -> dict[str, list[ReplicationJob]]:
+    """Return the jobs that have yet to make their first copy, for each of these nodes that answers."""
+    found = {}
     for node in sorted(nodes):
         with ignoring(ApiError):
-            jobs += [replace(job, source=node) for job in read.replication_on(session, node) if not job.last_sync]
-    return [job for job in jobs if not job.removing and (job.running or not (job.disabled or job.fail_count))]
+            jobs = [replace(job, source=node) for job in read.replication_on(session, node) if not job.last_sync]
+            found[node] = [job for job in jobs if not job.removing and (job.running or not job.disabled)]
+    return found
+
+
+def is_stalled(job: ReplicationJob) -> bool:
+    """Return whether a first copy has failed. Proxmox VE tries it again without end, but it may never succeed."""
+    return bool(job.fail_count) and not job.running
 
 
 @dataclass(slots=True)
 class _Reading:
-    """Reads the sizes of first copies: in bulk, and exactly where that decides."""
+    """Reads the sizes of first copies: in bulk, and exactly where that decides.
+
+    :ivar unread: the jobs of the nodes that do not answer. Their first copy may be missing too.
+    """
 
     session: Session
     found: FirstCopies
     guests: dict[int, Guest]
+    unread: Sequence[ReplicationJob]
     _lists: dict[tuple[str, str], dict[int | None, list[VolumeCopy]]] = field(default_factory=dict)
 
     def count(
@@ -110,18 +122,28 @@ class _Reading:
         meanwhile = SpaceNeed.between(arrived, arrived, arrived)
         needs = {job: self._worst_need(job, pool, storages) for job in jobs}
 
-        def may_fill() -> bool:
+        def may_fill(*, on_any_layout: bool = False) -> bool:
             new = (_need_on(self.found.state, guest, pool.node, storages) for guest in own)
             total = SpaceNeed.total([meanwhile, *needs.values(), *new])
-            return total.lasting > usable_bytes(pool.total, pool.avail, _FULL_PERCENT)
+            most = max(total.worst, total.lasting) if on_any_layout else total.lasting
+            return most > usable_bytes(pool.total, pool.avail, _FULL_PERCENT)
 
         is_hidden = any(not self._volumes(job.source, storages, job.guest) for job in jobs)
-        if jobs and (is_hidden or may_fill()):
-            for job in sorted(jobs, key=lambda job: -needs[job].most)[:MOST_MEASURED]:
+        if jobs and (is_hidden or may_fill(on_any_layout=True)):
+            # A policy runs once, and never waits.
+            is_policy = len(own) > 1
+            may_wait = not is_policy and self._measure_own(own[0])
+            for count, job in enumerate(sorted(jobs, key=lambda job: -needs[job].most)):
+                if count >= MOST_MEASURED and not is_policy and not (may_wait and may_fill(on_any_layout=True)):
+                    break
                 with ignoring(ApiError):
                     needs[job] = self._measured_need(job, storages)
-            if len(own) == 1 and self._measure_own(own[0]) and may_fill():
-                self.found.deciding += [job for job in jobs if needs[job].most and not needs[job].least]
+            if may_wait and may_fill():
+                unsure = [job for job in jobs if needs[job].most and (job.running or not needs[job].least)]
+                self.found.deciding += [job for job in unsure if not is_stalled(job)]
+        for job in self.unread:
+            if job.target == pool.node and not self._volumes(pool.node, storages, job.guest):
+                needs[job] = _at_most(self.guests[job.guest].maxdisk)
         total = SpaceNeed.total(needs.values())
         self.found.taken[pool_of(storages[0], pool.node)] = replace(total, worst=total.most) + meanwhile
 
@@ -140,9 +162,13 @@ class _Reading:
         need = _need_on(state, guest, job.target, storages)
         # A job also has no state after HA has recovered its guest, and then only sends the changes.
         if not job.running and not self._volumes(job.target, storages, job.guest):
-            return need
+            return _at_most(need.lasting) if is_stalled(job) else need
         arrived = self._with_usage(replace(config, used={}), job.target).used
-        return _at_most(need.lasting - sum(arrived.values()))
+        rest = _at_most(need.lasting - sum(arrived.values()))
+        is_read = bool(arrived) or (guest.type == "qemu" and job.target in read_zvols(self.session, [job.target]))
+        if job.running and is_read:
+            return replace(rest, least=max(0, need.least - sum(arrived.values())))
+        return rest
 
     def _measure_own(self, guest: Guest) -> bool:
         """Add the data of a guest to the snapshot, which lacks it if the guest fits alone. Return if it is known."""

@@ -40,7 +40,7 @@ from ...work.report import SILENT, Report
 from ..datacenter.newest_node import newest_first
 from ..locate import read_resources
 from .decide import awaited_jobs, check_jobs, decide_jobs, draft_jobs
-from .first_copies import read_coming
+from .first_copies import is_stalled, read_unsynced
 from .read import (
     job_row,
     read_jobs,
@@ -141,16 +141,17 @@ def _checked_plan(
 
 
 def _await_first_copies(session: Session, todo: GuestPlan, until: float | None, report: Report) -> bool:
-    """Wait until the copies have ended that decide whether the new ones fit. Return False if the time is up."""
+    """Wait for the end of one of the copies that decide whether the new ones fit. Return False if the time is up."""
     ids = {job.id for job in todo.deciding}
     sources = {job.source for job in todo.deciding}
     what = f"the first run of {format_short_list(sorted(ids))}, which may leave no space for its replica"
     report.say(f"  {todo.guest.label}  waits for {what}")
 
-    def have_ended() -> bool:
-        return ids.isdisjoint(job.id for job in read_coming(session, sources))
+    def has_ended() -> bool:
+        coming = (job for there in read_unsynced(session, sources).values() for job in there)
+        return not ids.issubset(job.id for job in coming if not is_stalled(job))
 
-    return bool(wait(have_ended, session.clock, until, FIRST_COPY_POLL_S, what))
+    return bool(wait(has_ended, session.clock, until, FIRST_COPY_POLL_S, what))
 
 
 def _apply_repairs(
