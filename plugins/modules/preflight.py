@@ -17,6 +17,7 @@ description:
     replicas.
   - Checks that need data that could not be read are skipped and reported as V(not-judged) in RV(findings).
 notes:
+  - A guest that is migrating is blocked. M(pve.mobility.migrate) follows that migration if it leads to the target.
   - This is an action plugin, which runs on the controller. O(rules) require the Python library C(jmespath) there.
   - "Privileges: those of M(pve.mobility.cluster_info)."
   - R(Findings, ansible_collections.pve.mobility.docsite.findings) explains each finding and its fix.

@@ -164,3 +164,16 @@ def test_one_refusal_has_all_that_it_takes_to_migrate():
     (advised,) = re.findall(r"target_storage=([\w:,]+)", result["msg"])
     for result in all_three(lab, guest=100, target="pve2", target_storage=advised, eject=True):
         assert not result.get("failed"), result["msg"]
+
+
+def test_a_privilege_that_one_guest_needs_for_an_option_stops_the_selection():
+    lab = stage({100: VM, 200: {**VM, "type": "ct"}})
+    results = all_three(lab, guest="all", target="pve2", mode="restart", features=["migrate"])
+    assert all(result["failed"] for result in results) and not migrations(lab)
+
+
+def test_a_refused_option_hides_no_other_cause():
+    lab = stage({100: {**VM, "ha": True, "iso": "local:iso/debian.iso"}})
+    foretold, checked, done = all_three(lab, guest=100, target="pve2", target_storage="shared")
+    assert ids(foretold) - {"option-refused"} == ids(checked) == ids(done) != set()
+    assert done["failure"]["kind"] == "unsupported"

@@ -7,7 +7,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
 
-from ...api.errors import Invalid, MobilityError, Unsupported
+from ...api.errors import Invalid, MobilityError, PermissionDenied, Unsupported
 from ...api.session import Session
 from ...checks.finding import Finding
 from ...common.ignoring import log_ignored
@@ -21,6 +21,7 @@ from ...planning.placement.spread import plan_spread
 from ..move.prepare import decide_move
 from ..move.request import MoveRequest
 from ..move.targets import MoveContext, choose_mode, fit_request
+from ..move.way import check_sync_and_storage_rights, may_lack_rights, require_rights_for_way
 
 
 @dataclass(slots=True)
@@ -73,11 +74,15 @@ class SelectedMoves:
         around = MoveContext(self.state, seen, judge=self.policy.judge)
         refusals: dict[int, MobilityError] = {}
         for guest in self.guests:
-            if self.option_refusal(guest) is None and not self.request.with_conntrack_state:
+            is_suspect = self.option_refusal(guest) is not None or self.request.with_conntrack_state
+            if not is_suspect and not may_lack_rights(session, self.request, guest):
                 continue
             try:
-                decide_move(session, replace(self.request, guest=str(guest.vmid)), around)
-            except (Invalid, Unsupported) as refusal:
+                facts = decide_move(session, replace(self.request, guest=str(guest.vmid)), around).facts
+                if facts is not None:
+                    require_rights_for_way(session, facts)
+                    check_sync_and_storage_rights(session, self.request, facts)
+            except (Invalid, PermissionDenied, Unsupported) as refusal:
                 refusals[guest.vmid] = refusal
             except MobilityError as error:
                 # That is about this guest alone, and may have passed when its turn comes.

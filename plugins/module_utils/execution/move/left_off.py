@@ -14,7 +14,6 @@ from typing import Any
 from ...api import read
 from ...api.errors import ApiError, Blocked
 from ...api.session import Session
-from ...common.ignoring import ignoring
 from ...model.cluster.resources import Guest, Resources
 
 _VARIABLE = "_PVE_MOBILITY_LEFT_OFF"
@@ -40,14 +39,17 @@ def require_none_left_off(session: Session, seen: Resources, guest: Guest, left_
     :raises Blocked: one of them is off, or cannot be read.
     """
     for other in filter(None, map(seen.guest, left_off)):
-        if other.vmid != guest.vmid and not _is_known_to_run(session, other):
+        if other.vmid == guest.vmid:
+            continue
+        try:
+            is_running = read.is_running(session, other)
+        except ApiError as error:
+            raise Blocked(
+                f"{guest.label} is not shut down, because it is unknown whether {other.label} runs after its failed"
+                f" restart migration: {error.message}"
+            ) from None
+        if not is_running:
             raise Blocked(
                 f"{guest.label} is not shut down while {other.label} is off after its restart migration. Start"
                 f" {other.label}, and run the playbook again."
             )
-
-
-def _is_known_to_run(session: Session, guest: Guest) -> bool:
-    with ignoring(ApiError):
-        return read.is_running(session, guest)
-    return False

@@ -23,11 +23,12 @@ from ...api.errors import (
     MobilityError,
     NodeUnreachable,
     NotImplementedByRelease,
+    Unsupported,
 )
 from ...api.session import Session
 from ...checks.condition import stranded_finding
 from ...checks.finding import Finding
-from ...common.ignoring import ignoring
+from ...common.ignoring import ignoring, log_ignored
 from ...model.cluster.condition import Condition
 from ...model.cluster.resources import Guest, Resources, memory_by_vmid, with_least_memory
 from ...model.guests.precondition import Precondition, parse_precondition
@@ -220,12 +221,29 @@ def _decide(session: Session, request: MoveRequest, around: MoveContext, guest: 
         known, moving = find_move_in_tasks(session, guest)
     if moving is not None:
         return _adopt(session, request, guest, moving)
-    decision = _choose_target(session, request, around, guest)
+    try:
+        decision = _choose_target(session, request, around, guest)
+    except Unsupported as refusal:
+        _add_other_causes(refusal, session, request, around, guest)
+        raise
     if decision.start and decision.mode == Mode.RESTART.value:
         require_none_left_off(session, around.seen, guest, request.left_off)
     if guest.type == "lxc" and decision.mode == Mode.OFFLINE.value:
         _require_arrival_finished(session, guest)
     return replace(decision, known=known)
+
+
+def _add_other_causes(
+    refusal: Unsupported, session: Session, request: MoveRequest, around: MoveContext, guest: Guest
+) -> None:
+    """Add to the refusal of an option what would block the migration without that option."""
+    try:
+        _choose_target(session, request.for_one_of_many(guest, request.targets), around, guest)
+    except Blocked as other:
+        refusal.message += f"\n{other.message}"
+        refusal.details["findings"] = other.details.get("findings", [])
+    except MobilityError as error:
+        log_ignored(error)
 
 
 def _adopt(session: Session, request: MoveRequest, guest: Guest, moving: MoveHandle) -> MoveDecision:

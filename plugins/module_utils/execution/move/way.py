@@ -8,11 +8,12 @@ from collections.abc import Iterable, Iterator
 
 from ...api.errors import MobilityError
 from ...api.session import Session
+from ...model.cluster.resources import Guest
 from ...model.moves.move import MoveFacts
 from ...planning.placement.plan import Move
 from ..guest.discs import describe_discs, put_back
 from ..replication.read import check_rights
-from ..rights import read_rights, require_privileges
+from ..rights import missing_privileges, read_rights, recent_rights, require_privileges
 from .handle import MoveHandle
 from .request import MoveRequest
 from .sync import job_to_sync
@@ -34,6 +35,21 @@ def require_rights_for_way(session: Session, facts: MoveFacts) -> None:
     if uses:
         why = f"to migrate {facts.guest.label} in this way"
         require_privileges(read_rights(session), uses, why, vmid=[facts.guest.vmid], storage=storages)
+
+
+def may_lack_rights(session: Session, request: MoveRequest, guest: Guest) -> bool:
+    """Return whether the account lacks a privilege that the options could need for a guest."""
+    uses = []
+    if request.eject:
+        uses.append("migrate.eject")
+    if request.mode == "restart":
+        uses.append("migrate.restart_ha" if guest.managed else "migrate.restart")
+    if request.storage_map:
+        uses.append("migrate.target_storage")
+    if not uses:
+        return False
+    storages = sorted(set(request.storage_map.values()))
+    return bool(missing_privileges(recent_rights(session), uses, vmid=[guest.vmid], storage=storages))
 
 
 def uses_of_move(move: Move) -> Iterator[str]:
