@@ -18,6 +18,7 @@ bugfixes:
   - migrate - also report ``corosync-flooded`` for a single guest.
   - migrate - migrate none of several guests if an option does not work for one of them.
   - migrate - refuse in check mode too that guests of a negative affinity rule go to the same node.
+  - migrate - fail in check mode if HA keeps repeating the wanted migration, and a finding blocks it.
   - migrate - do not fail for ``mode`` if the guest is already on its target.
   - migrate - check the replication jobs of a VM on shared storage. Check mode passed what Proxmox VE refused.
   - migrate - while a guest is off after a failed restart migration, later items of the loop shut down no other.

@@ -17,7 +17,8 @@ class ActionModule(ApiAction):
 
     def act(self) -> dict[str, Any]:
         """Run the module with what other items and hosts of this task have left off."""
-        key = f"left off {self._task.get_path()} {self._api_hosts}"
+        # A task that is included in a loop keeps its place in its file. A task without a file has only its ID.
+        key = f"left off {self._task.get_path() or self._task._uuid} {self._api_hosts}"
         if earlier := read_note(key).get("guests"):
             self._task.environment = [*(self._task.environment or ()), as_environment(earlier)]
         result = super().act()

@@ -9,7 +9,7 @@ from dataclasses import replace
 
 from ..common.propstring import natural_sort_key
 from ..model.cluster.resources import Guest
-from ..model.ha.ha_config import RESOURCES, HaRule, allowed_nodes
+from ..model.ha.ha_config import RESOURCES, HaRule, allowed_nodes, bundles
 from ..model.ha.manager import MOVING, HaStatus, Service
 from ..model.moves.move import MoveFacts
 from ..model.moves.predicted_precondition import enforces_node_affinity, nodes_barred_by_affinity
@@ -168,7 +168,7 @@ def check_ha_retries(move: MoveFacts, judge: Callable[[MoveFacts], Iterable[Find
     else:
         return
     for found in judge(replace(move, target=ha_target, with_local_disks=True, storage_map={})):
-        if found.severity is Severity.BLOCK and found.id not in _IRRELEVANT_TO_RETRIES:
+        if fails_each_retry(found):
             yield BUSY.found(
                 f"the HA manager keeps trying to migrate {guest.sid} to {ha_target.name}, and drops other requests:"
                 f" {found.message}",
@@ -178,6 +178,11 @@ def check_ha_retries(move: MoveFacts, judge: Callable[[MoveFacts], Iterable[Find
                 state=service.state,
             )
             return
+
+
+def fails_each_retry(found: Finding) -> bool:
+    """Return whether a finding also blocks a migration that the HA manager has started, and repeats."""
+    return found.severity is Severity.BLOCK and found.id not in _IRRELEVANT_TO_RETRIES
 
 
 def _ha_service(move: MoveFacts) -> Service | None:
@@ -312,10 +317,12 @@ def _failback_nodes(move: MoveFacts, rule: HaRule) -> list[str]:
 
 
 def _rivals(move: MoveFacts) -> Iterator[Guest]:
-    """Yield the guests that a negative resource affinity separates from the guest."""
+    """Yield the guests that a negative resource affinity separates from the guest, and their partners."""
     for rule in move.rules:
         if rule.type != RESOURCES or not rule.active or rule.positive:
             continue
-        for other in filter(None, map(move.state.guest_of, rule.sids)):
-            if other.vmid != move.guest.vmid and move.state.managed(other):
-                yield other
+        together = bundles(move.state.ha_rules)
+        for sid in rule.sids:
+            if sid != move.guest.sid:
+                others = filter(None, map(move.state.guest_of, sorted(together.get(sid, [sid]))))
+                yield from filter(move.state.managed, others)

@@ -10,7 +10,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.executor.se
 from tests.integration.predictions.one_answer import compare
 from tools.sample import sample
 
-FOUND = [16, 76]
+FOUND = [16, 76, 192, 267, 519, 823]
 """The seeds that have found a fault."""
 
 

@@ -10,6 +10,10 @@ from dataclasses import dataclass, field, replace
 
 from ...api.errors import MobilityError, TransientError
 from ...api.session import Session
+from ...api.task_list import MIGRATIONS, cluster_tasks
+from ...checks.finding import Finding
+from ...checks.ha import fails_each_retry
+from ...checks.judge import judge_move
 from ...checks.media import old_cloudinit_findings
 from ...checks.scope import Scope
 from ...common.ignoring import ignoring
@@ -17,7 +21,7 @@ from ...model.cluster.resources import Guest, Resources
 from ...model.moves.move import Mode, default_move_mode
 from ...model.state import ClusterState
 from ...model.verdicts.final_state import GuestStart
-from ...planning.placement.moves import judge_cluster_scope
+from ...planning.placement.moves import MoveBuilder, judge_cluster_scope
 from ...planning.placement.plan import Plan
 from ...planning.placement.policy import Policy
 from ...planning.placement.progress import DONE, initial_guest_states
@@ -269,12 +273,18 @@ class _Batch:
     def _check_adopted_move(self, decision: MoveDecision, seen: Resources) -> None:
         """Raise the error of a migration in progress that HA repeats, and that fails each time."""
         guest, request = decision.guest, self.request
-        if not guest.managed or guest.type != "qemu" or request.preflight == "skip":
+        if not guest.managed or guest.node == decision.target or request.preflight == "skip":
+            return
+        attempts = cluster_tasks(self.session.get).of_guest(guest.vmid).of_type(*MIGRATIONS).newest_first()
+        last = next((task for task in attempts if not task.running), None)
+        if last is None or not last.bad:
             return
         state = snapshot_for_moves(self.session, seen, {guest.vmid}, [decision.target], timed=False)
-        if not state.failed_moves:
-            return
-        findings = list(old_cloudinit_findings(Scope(state, only_nodes=frozenset({decision.target})), guest))
+        findings: list[Finding] = []
+        if state.failed_moves:
+            findings += old_cloudinit_findings(Scope(state, only_nodes=frozenset({decision.target})), guest)
+        move = MoveBuilder(state, self.policy.judge).move(guest, find_node(seen, decision.target))
+        findings += filter(fails_each_retry, judge_move(move))
         what = f"HA keeps trying to migrate {guest.label} to {decision.target}"
         try:
             refuse_blocking(what, findings, request.accept, request.preflight)

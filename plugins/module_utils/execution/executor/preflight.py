@@ -4,12 +4,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
 from ...api.errors import ApiError, Invalid, PermissionDenied
 from ...api.session import Session
 from ...checks.finding import Finding
+from ...checks.locks import check_guest_lock
 from ...checks.options import refused_option_finding
 from ...common.ignoring import ignoring
 from ...common.quantity import format_count, format_short_list, singular_or_plural
@@ -19,7 +20,7 @@ from ...model.moves.move import MoveFacts
 from ...model.moves.predicted_precondition import predict_precondition
 from ...model.state import ClusterState
 from ...planning.placement.estimate import Rates, estimate_move, total
-from ...planning.placement.moves import find_guest, find_mode, find_node
+from ...planning.placement.moves import MoveBuilder, find_guest, find_mode, find_node
 from ...planning.placement.options import Options
 from ...planning.preflight import PreflightVerdict, TargetProposal
 from ..move.policy import parse_move_policy
@@ -49,8 +50,9 @@ def check_moves(
     guests = _choose_guests(state, typed)
     nodes = tuple(find_node(state, name).name for name in targets)
     pending = {guest.vmid: guest for guest in guests if guest.node not in nodes}
+    unsettled = _check_unsettled(state, (guest for guest in guests if guest.vmid not in pending))
     if not pending:
-        return PreflightVerdict(_title_without_moves(guests), (), accept=options.accept)
+        return PreflightVerdict(_title_without_moves(guests), tuple(unsettled), accept=options.accept)
     request = MoveRequest(
         "",
         nodes,
@@ -78,7 +80,7 @@ def check_moves(
         estimate = total((item.estimate for item in proposals), selection.plan.steps[0].seconds)
     proposals.sort(key=lambda item: item.guest.vmid)
     verdict = PreflightVerdict(_title(selection), (), tuple(proposals), estimate=estimate, accept=options.accept)
-    return verdict.with_more(findings)
+    return verdict.with_more([*findings, *unsettled])
 
 
 def _choose_guests(state: ClusterState, typed: Sequence[str]) -> list[Guest]:
@@ -88,6 +90,16 @@ def _choose_guests(state: ClusterState, typed: Sequence[str]) -> list[Guest]:
     if not names:
         raise Invalid("guest is empty. Set it to the ID or name of a guest.")
     return [find_guest(state, name) for name in names]
+
+
+def _check_unsettled(state: ClusterState, on_targets: Iterable[Guest]) -> list[Finding]:
+    """Report the guests that are on a target, but have the lock of a migration. They may not stay there."""
+    findings = []
+    for guest in on_targets:
+        if guest.lock == "migrate":
+            facts = MoveBuilder(state, Options()).move(guest, find_node(state, guest.node))
+            findings += [replace(found, guest=guest.vmid) for found in check_guest_lock(facts)]
+    return findings
 
 
 def _judge_guest(
