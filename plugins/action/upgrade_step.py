@@ -116,7 +116,8 @@ class ActionModule(InventoryAction):
             batch = series.begin(play, aim_of(variables), self._vars["hostvars"])
             found["batch"] = serialize(batch)
             if reason := series.reason_to_skip(variables["max_nodes"]):
-                return found | {"left_alone": reason}
+                # Ansible reads the loop and delegate_to of a task even if it then skips it.
+                return found | {"left_alone": reason, "waiting": [], "shell": self._vars["inventory_hostname"]}
             result = self._step(call, confined_to(batch, variables))
             series.began = series.began or result["began"]
             return found | result | {"began": series.began}
