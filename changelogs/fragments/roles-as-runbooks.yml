@@ -3,7 +3,7 @@ minor_changes:
   - rolling_upgrade, zfs_storage, migration_network - each step is a task with its own name. For short output, use the callback
     ``pve.mobility.changes``.
   - api_access, drain_storage, offsite_copies, replication - the roles print their reports as lines, not as JSON lists.
-  - drain_node - a refusal in your own play no longer repeats the printed plan in ``failure.plan`` and ``failure.diff``.
+  - roles - a refusal in your own play no longer repeats the printed plan in ``failure.plan`` and ``failure.diff``.
     The module ``drain`` still returns both.
 bugfixes:
   - rolling_upgrade, drain_node - run your hook even if the role has a file of the same name. The role ran its own file instead,

@@ -16,7 +16,7 @@ class ActionModule(ApiAction):
     """It only connects to nodes for checks that need a shell."""
 
     def act(self) -> dict[str, Any]:
-        """Run the module with what other items and hosts of this task have left off."""
+        """Run the module with what earlier items of this task have left off."""
         # A task that is included in a loop keeps its place in its file. A task without a file has only its ID.
         key = f"left off {self._task.get_path() or self._task._uuid} {self._api_hosts}"
         if earlier := read_note(key).get("guests"):

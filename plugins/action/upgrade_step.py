@@ -123,7 +123,7 @@ class ActionModule(InventoryAction):
             return found | result | {"began": series.began}
 
     def _require_one_leader(self, entries: Mapping[str, RoleEntry], play: PlayNodes) -> None:
-        """:raises Invalid: several hosts would run the upgrade of this cluster side by side."""
+        """:raises Invalid: several hosts could run the upgrade of this cluster side by side."""
         cluster = self._registered("cluster").get("ca_fingerprint")
         leaders = {entry.leader for entry in entries.values() if entry.cluster == cluster}
         leaders.add(self._vars["inventory_hostname"])
@@ -134,7 +134,7 @@ class ActionModule(InventoryAction):
             cause, remedy = f"the play has the strategy {self._task.get_play().strategy}", "Use strategy: linear"
         if len(leaders) > 1:
             raise Invalid(
-                f"{format_short_list(sorted(leaders))} would run the upgrade of one cluster side by side, because"
+                f"{format_short_list(sorted(leaders))} could run the upgrade of one cluster side by side, because"
                 f" {cause}. {remedy}, or set serial: 1."
             )
 
@@ -146,7 +146,7 @@ class ActionModule(InventoryAction):
             default = defaults.get(PREFIX + hook)
             # The same name, set by the user, is equal to the default, but is another object.
             is_default = self._vars.get(PREFIX + hook, default) is default
-            files[hook] = variables[hook] if is_default else find_hook(self, ROLE, variables[hook])
+            files[hook] = variables[hook] if is_default else find_hook(self, ROLE, variables[hook], f"{hook}.yml")
         return files
 
     def _require_no_failure(self, call: Call) -> None:

@@ -78,6 +78,7 @@ def read_play_nodes(
         return PlayNodes()
     of_batch = {host: nodes[host] for host in batch if host in nodes}
     is_partial = bool(outside_limit) or set(of_batch.values()) != set(nodes.values())
+    is_partial |= 1 < len(set(nodes.values())) < len(main_hosts)
     # With run_once, one host stands for its batch.
     if entered is not None and not is_run_once(action):
         inside = {host: node for host, node in of_batch.items() if host in entered}

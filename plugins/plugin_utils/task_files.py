@@ -20,18 +20,19 @@ _FOR_HOOKS = ("install.yml", "restart.yml", "find_needs.yml")
 """The files of a role that a user may name."""
 
 
-def find_hook(action: Action, role: str, name: str) -> str:
+def find_hook(action: Action, role: str, name: str, replaces: str = "") -> str:
     """Return the path of the user's file, checked as ``--syntax-check`` would. Ansible would prefer a file of the role.
 
     Without such a file, a name that the role offers to hooks is returned as it is. So is an empty name.
 
+    :param replaces: the role's file for the step that this hook replaces. The hook may include it.
     :raises Invalid: the file is missing, or is not a valid list of tasks.
     """
     if not name:
         return ""
     path = _find_in(_folders_of_user(action), name)
     if path is not None:
-        _load(action, role, path, set())
+        _load(action, role, path, replaces, set())
         return path
     if os.path.basename(name) in _FOR_HOOKS and _find_in([ROLES / role], name):
         return name
@@ -65,7 +66,7 @@ def _find_in(folders: Iterable[Path], name: str) -> str | None:
 
 def _require_not_hidden(action: Action, role: str, hook: str, name: str) -> None:
     """:raises Invalid: the hook includes a file of the user, and Ansible would run the role's file of that name."""
-    if os.path.isabs(name) or os.path.basename(name) in _FOR_HOOKS or not _find_in([ROLES / role], name):
+    if os.path.isabs(name) or not _find_in([ROLES / role], name):
         return
     if own := _find_in([Path(hook).parent, *_folders_of_user(action)], name):
         raise Invalid(
@@ -74,7 +75,7 @@ def _require_not_hidden(action: Action, role: str, hook: str, name: str) -> None
         )
 
 
-def _load(action: Action, role: str, path: str, loaded: set[str]) -> None:
+def _load(action: Action, role: str, path: str, replaces: str, loaded: set[str]) -> None:
     loaded.add(os.path.realpath(path))
     loader, task = action._loader, action._task
     context = {"role": task._role, "variable_manager": task.get_variable_manager(), "loader": loader}
@@ -94,10 +95,11 @@ def _load(action: Action, role: str, path: str, loaded: set[str]) -> None:
             return
         raise Invalid(f"The file of tasks {path} cannot be loaded: {_reason(problem)}") from None
     for name in _included(tasks):
-        _require_not_hidden(action, role, path, name)
+        if os.path.basename(name) != replaces:
+            _require_not_hidden(action, role, path, name)
         beside = os.path.join(os.path.dirname(path), name)
         if os.path.isfile(beside) and os.path.realpath(beside) not in loaded:
-            _load(action, role, beside, loaded)
+            _load(action, role, beside, replaces, loaded)
 
 
 def _reason(problem: AnsibleError) -> str:

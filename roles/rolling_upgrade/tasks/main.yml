@@ -3,6 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
 # upgrade.yml shows the whole upgrade, and upgrade_round.yml what happens to each node.
+# README.md says which nodes are upgraded, and vars/main.yml names the hosts that tasks are delegated to.
 - name: Choose the host that works for the cluster
   pve.mobility.role_turn: {role: rolling_upgrade, step: choose}
   register: rolling_upgrade_chosen

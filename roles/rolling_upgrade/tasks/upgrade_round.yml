@@ -4,7 +4,8 @@
 #
 # One round: a node, or the nodes that are out of service together. A node skips the steps that it has done already.
 # If a step or a hook fails for a node, that node skips the rest, except the hook after_drain. The task that ends the
-# round then fails, and no other round starts.
+# round then fails, and no other round starts. After a failed hook before, the node returns to service. After a failed
+# installation, it stays drained.
 
 # A drain migrates the guests away, and turns on HA maintenance mode and Ceph's noout where the cluster has them.
 # A node that needs no reboot keeps its guests.

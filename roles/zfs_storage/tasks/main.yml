@@ -20,7 +20,7 @@
       vars:
         zfs_storage_hosts: "{{ zfs_storage_identities.results | items2dict('node', 'zfs_storage_host') }}"
 
-    - name: Define the storages, with zfs_storage_repair
+    - name: Define the storages, unless zfs_storage_repair is off
       ansible.builtin.include_tasks: repair.yml
 
     - name: Define the storages and move the disks to them, with zfs_storage_move_disks

@@ -46,6 +46,9 @@ def play(site, role, *words, **keywords):
     [
         pytest.param(NOT_PVE3, {}, "", "12", "not upgraded: pve3", marks=pytest.mark.always),
         ({}, {"hosts": "pve_nodes:!pve3"}, "", "12", "not upgraded: pve3"),
+        ({"run_once": True}, {"hosts": "pve_nodes:!pve3"}, "", "12", "not upgraded: pve3"),
+        ({"run_once": True}, {"hosts": "pve_nodes:!pve3", "serial": 2}, "", "12", "not upgraded: pve3"),
+        ({"when": "inventory_hostname == 'pve2'"}, {"hosts": "pve_nodes:!pve3"}, "", "2", "not upgraded: pve1, pve3"),
         (NOT_PVE3, {"serial": [1, 2]}, "", "12", "not upgraded: pve3"),
         (NOT_PVE3, {}, "--limit pve2,pve3", "2", "not upgraded: pve1, pve3"),
         (NOT_PVE3 | {"rolling_upgrade_nodes": ["pve3"]}, {}, "", "3", "of 1 node"),
@@ -135,6 +138,15 @@ def test_no_file_of_the_role_runs_in_place_of_the_users(site, hook, words):
     site.write("owe.yml", OBJECTS)
     said = play(site, DRAIN | {"drain_node_pinned": "stop", "drain_node_after_drain": hook})
     assert said.code and words in said, said.text
+    assert site.lab.writes() == []
+
+
+@pytest.mark.parametrize("name", ["restart.yml", "install.yml"])
+def test_only_the_hook_that_replaces_a_step_may_mean_the_roles_file(site, name):
+    site.write("mine.yml", [{"include_tasks": name}])
+    site.write(name, OBJECTS)
+    said = play(site, UPGRADE | {"rolling_upgrade_before": "mine.yml"})
+    assert said.code and "Rename" in said, said.text
     assert site.lab.writes() == []
 
 
