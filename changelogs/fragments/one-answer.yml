@@ -1,3 +1,4 @@
+---
 minor_changes:
   - preflight - ``guest`` and ``target`` take the lists and selectors of ``migrate``, and the guests are counted together.
   - preflight - add the option ``eject``.

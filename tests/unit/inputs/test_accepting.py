@@ -15,6 +15,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.drain impor
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move import request
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import drain_storage
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import request as disk_request
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.storage_map import format_storage_map
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.options import storage_map
 
 
@@ -76,7 +77,7 @@ def test_a_storage_map_means_the_same_everywhere() -> None:
 )
 def test_storage_maps(value: Any, parsed: dict[str, str]) -> None:
     assert storage_map(value) == parsed
-    assert storage_map(request.format_storage_map(parsed)) == parsed
+    assert storage_map(format_storage_map(parsed)) == parsed
 
 
 @pytest.mark.parametrize("value", ["a:b,a:c", "a,b", "a:", {"a": ""}, ["a"]])
