@@ -24,7 +24,7 @@ ACCEPTANCE = env ACCEPTANCE_INVENTORY="$(INVENTORY)" ACCEPTANCE_COLLECTIONS="$(C
 help:  ## list the targets
 	@echo "make demo      show the upgrade of a simulated cluster with three nodes"
 	@echo "make lab       run a simulated cluster   CLUSTER=$(CLUSTER) PORT=$(PORT) SPEED=$(SPEED)"
-	@echo "make test      run quick linters, types, unit tests and the main path of each feature"
+	@echo "make test      run quick linters, types, unit tests and the main paths"
 	@echo "make test-all  run make test, and then all other tests (make test-rest)"
 	@echo "make acceptance        run each playbook on the lab, or on a test cluster   INVENTORY=test-cluster.yml"
 	@echo "make acceptance-bench  compare drains with the tools of Proxmox VE   INVENTORY=test-cluster.yml"

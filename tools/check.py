@@ -230,7 +230,7 @@ def _unit() -> Iterator[Step]:
         for file in sorted((CHECKOUT / "tests/integration").rglob("test_*.py"))
         if "mark.main_path" in file.read_text(encoding="utf-8")
     ]
-    yield replace(_pytest_of("the main path of each feature", "main_path", "-m", "main_path", *files), beside=60)
+    yield replace(_pytest_of("the main paths", "main_path", "-m", "main_path", *files), beside=60)
 
 
 def _integration() -> Iterator[Step]:

@@ -7,7 +7,7 @@
 # SANITY=yes adds the sanity tests of that ansible-core.
 set -u
 TESTS=${TESTS:-tests/unit tests/integration/move/test_migrate.py tests/integration/api/test_secrets.py \
-    tests/system/package/test_alone.py}
+    tests/integration/controller/test_core_roles.py tests/system/package/test_alone.py}
 SANITY=${SANITY:-}
 export TESTS SANITY
 failed=''

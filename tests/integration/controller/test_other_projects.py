@@ -80,7 +80,7 @@ def test_all_events_reach_the_runner_and_the_short_output_stays(lab, tmp_path):
     assert ["TASK [" in printed(events) for events in (direct, imported, verbose)] == [False, True, True]
 
 
-@pytest.mark.main_path
+@pytest.mark.always
 def test_a_job_moves_what_was_typed_and_publishes_the_result(lab, tmp_path):
     typed = '-e guests="100 101" -e target=PVE2 -e bwlimit="100 MB/s" -e awx_job_id=7'
     events = job(lab, tmp_path, [{"import_playbook": "pve.mobility.migrate"}], typed)

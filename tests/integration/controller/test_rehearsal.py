@@ -13,7 +13,7 @@ from pve_lab.__main__ import main
 from tests.helpers.harness import webhook
 
 
-@pytest.mark.main_path
+@pytest.mark.always
 def test_a_playbook_is_rehearsed_and_nobody_is_notified(tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:
     report = tmp_path / "report.json"
     with webhook() as (url, got):

@@ -8,6 +8,7 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain import prepare, way_out
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.request import ModeOptions
+from ansible_collections.pve.mobility.plugins.module_utils.execution.guest.proofs import Proofs
 from pve_lab.pve.storage import Storages
 from tests.helpers.by_token import sh, succeeds, task
 from tests.helpers.client import Lab
@@ -380,3 +381,14 @@ def test_a_return_on_request_takes_a_partner_along_that_was_stopped_meanwhile(dr
     assert role(lab, "returned", max_pause="1s")["left"] == []
     assert places(lab) == {100: "pve1"} and lab.cluster.guest(101).node == "pve1"
     assert without_failback(lab) == [] and succeeds(lab, "status_info")["work"] == []
+
+
+@pytest.mark.main_path
+def test_a_guest_that_ha_brings_back_must_pass_its_health_check():
+    def fails_at_home(_proofs, _session, guests, **_options):
+        return [guest for guest in guests if places(lab)[guest.vmid] == "pve1"]
+
+    lab = left_to_ha({100: {}})
+    with mock.patch.object(Proofs, "read", fails_at_home):
+        result = role(lab, "returned", proof="true")
+    assert result.get("failed") and "fails on pve1" in result["msg"]

@@ -286,7 +286,7 @@ def test_the_real_sed_changes_volumes_and_nothing_else(tmp_path):
     assert (tmp_path / "1.conf").read_text() == "\n".join(lines).format(*["new"] * 3)
 
 
-@pytest.mark.main_path
+@pytest.mark.always
 def test_the_playbooks_export_alarm_and_repair(tmp_path):
     file = tmp_path / "cluster.yml"
     with running_lab(CLUSTER) as lab, webhook() as (address, messages):

@@ -41,6 +41,7 @@ def recovered_and_back(lab, seconds=400):
     return lab
 
 
+@pytest.mark.main_path
 @pytest.mark.parametrize(("make", "seconds"), [(partners, 400), (balanced, 400), (grouped, 400), (grouped, 20)])
 def test_the_data_survives_a_return_that_nobody_watches(make, seconds):
     lab = make()

@@ -253,8 +253,10 @@ def test_another_lock_does_not_matter() -> None:
 # ---------------------------------------------------------------- settings
 
 
+@pytest.mark.main_path
 def test_only_what_is_given_changes(lab: Lab) -> None:
     declare(lab, replicas=["pve1", "pve2"], schedule="mon..fri 22:00", rate=80.5, comment=" nightly\n")
+    assert float(jobs(lab)["pve2"]["rate"]) == 80.5
     assert not declare(lab, replicas=["pve1", "pve2"])["changed"]
     same = declare(lab, replicas=["pve1", "pve2"], schedule="Mon,Tue,Wed,Thu,Fri 22:0", rate=80.5, comment=" nightly\n")
     assert not same["changed"]
