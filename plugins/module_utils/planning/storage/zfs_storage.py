@@ -168,7 +168,8 @@ def _check_duplicate_id(change: StorageChange, others: Iterable[Storage], here: 
                 "storage-twice",
                 f"{pool} is already known as {other.id} on {', '.join(shared)}: two IDs for one dataset break"
                 " replication and hide what is in use",
-                f"use {other.id}, or give the new storage a dataset of its own",
+                f"use {other.id}, or give the new storage a dataset of its own; to replace {other.id}, list every ZFS"
+                " storage that stays in the standard of the role zfs_storage, and set zfs_storage_move_disks: true",
                 storage=other.id,
                 pool=pool,
                 nodes=shared,
