@@ -18,3 +18,4 @@ bugfixes:
 minor_changes:
   - drain, rolling_upgrade - the warning ``ha-ignores-limits`` names the limits that do not hold where HA migrates by itself.
     ``corosync-flooded`` counts those migrations as parallel.
+  - drain, migrate, rolling_upgrade - a migration that was requested from HA could overlap with another one, against ``parallel``.

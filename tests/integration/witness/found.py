@@ -72,5 +72,7 @@ DRAWN = {
     (220, "upgrade"): "unfinished",
     # A guest returns early with its HA group, and the rest of the plan must not give it another home.
     (287, "upgrade"): "restarted",
+    # HA begins a second after the request, while the migration before it still runs.
+    (294, "drain"): "",
 }
 """The runs on drawn clusters that have found a fault, with the harm of release 1.7.0 if it shows there."""

@@ -13,8 +13,6 @@ from dataclasses import dataclass, field
 from ...model.ha.manager import MOVING, HaStatus
 from ...model.ha.timing import HA_ROUND_S
 
-SOONEST = 6.0
-"""The least seconds from a request to the start of its move; also the estimate if the rounds are not known."""
 QUEUED = 1.0
 """Seconds until a request has reached the master."""
 EARLY = 1.0
@@ -51,8 +49,9 @@ class HaRounds:
     def begins(self, node: str, now: float) -> float:
         """Return the earliest time at which a move away from ``node`` can start if it is requested now."""
         if self.master is None or node not in self.nodes:
-            return now + SOONEST
-        return max(now + SOONEST, _next_round(self.nodes[node], _next_round(self.master, now + QUEUED)) - EARLY)
+            return now
+        decided = _next_round(self.master, now)
+        return max(now, _next_round(self.nodes[node], decided - EARLY) - EARLY)
 
     def seconds_to_next_round(self, now: float) -> float:
         """Return the seconds until the master's next round for a request made now; 0 if unknown."""

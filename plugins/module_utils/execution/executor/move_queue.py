@@ -223,21 +223,15 @@ class MoveQueue:
 
         Moves that only the HA manager has to notice copy nothing any more. A guest that has yet to start on its target
         keeps its slot, so that no other follows one that cannot. Those that are over when the HA manager
-        begins free their slots for the moves requested from it; until it begins, other moves may use those slots.
+        begins free their slots for the moves requested from it. A request takes its slot at once, because a move
+        that borrowed it could take longer than planned.
         """
         going = {number: item for number, item in all_going.items() if not item.landed or item.holds_guest_off}
-        pending = {
-            number: self.begins[number]
-            for number, item in going.items()
-            if item.moving.task is None and self.begins.get(number, now) > now
-        }
-        meanwhile = min(pending.values(), default=now) - EARLY - now
         all_slots = self._slots_used_by(going.values())
-        slots_until_ha_begins = self._slots_used_by(item for number, item in going.items() if number not in pending)
         managed = self._slots_at_next_ha_round(going, waiting, now)
         for entry in waiting:
             if not entry.move.ha:
-                yield entry, slots_until_ha_begins if entry.move.seconds <= meanwhile else all_slots
+                yield entry, all_slots
             elif entry.move.source in managed:
                 yield entry, managed[entry.move.source]
 
