@@ -15,7 +15,7 @@ bugfixes:
   - drain_node - a refused return starts each guest that can run in maintenance mode, and names the others.
   - replication_job, migrate - without SSH, a ZFS volume that is larger than the used space of its storage counts as thin.
   - pve-lab - a node drops the state of a replication job whose guest has left, and ``auto-rebalance=0`` also exempts a guest's partners.
+  - drain, migrate, rolling_upgrade - a migration that was requested from HA could overlap with another one, against ``parallel``.
 minor_changes:
   - drain, rolling_upgrade - the warning ``ha-ignores-limits`` names the limits that do not hold where HA migrates by itself.
     ``corosync-flooded`` counts those migrations as parallel.
-  - drain, migrate, rolling_upgrade - a migration that was requested from HA could overlap with another one, against ``parallel``.
