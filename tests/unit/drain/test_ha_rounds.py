@@ -32,12 +32,13 @@ def test_a_move_begins_at_the_first_round_of_its_node_after_one_of_the_master() 
     rounds = status(master=997, pve1=994)
     # The master's next rounds are at 507 and 517, the node's at 504 and 514; a second early, as clocks may differ.
     assert rounds.begins("pve1", 500.0) == 513.0
-    assert rounds.begins("pve1", 506.5) == 523.0, "a request needs a second to reach the master"
+    assert rounds.begins("pve1", 506.5) == 513.0, "a request may reach the master at once"
+    assert rounds.begins("pve1", 507.5) == 523.0
     assert rounds.seconds_to_next_round(500.0) == 6.0
 
 
-def test_never_sooner_than_the_manager_ever_was() -> None:
-    assert status(master=993, pve1=994).begins("pve1", 501.5) == 507.5
+def test_close_rounds_begin_a_move_within_seconds() -> None:
+    assert status(master=993, pve1=994).begins("pve1", 501.5) == 503.0
 
 
 @pytest.mark.parametrize(
@@ -47,13 +48,13 @@ def test_never_sooner_than_the_manager_ever_was() -> None:
 )
 def test_what_is_not_known_is_not_foreseen(master: int, pve1: int) -> None:
     rounds = status(master, pve1)
-    assert rounds.begins("pve1", 500.0) == 506.0
-    assert rounds.begins("pve9", 500.0) == 506.0
+    assert rounds.begins("pve1", 500.0) == 500.0
+    assert rounds.begins("pve9", 500.0) == 500.0
 
 
 def test_an_agent_at_work_does_not_tell_its_rounds_but_a_move_that_began_does() -> None:
     rounds = status(master=997, pve1=994, moving=True)
-    assert rounds.begins("pve1", 500.0) == 506.0
+    assert rounds.begins("pve1", 500.0) == 500.0
     rounds.began("pve1", 499.0)
     assert rounds.begins("pve1", 500.0) == 508.0
 
