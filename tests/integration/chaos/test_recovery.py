@@ -10,6 +10,7 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.recovery import (
     holds,
+    other_holds,
     receivers,
     recover,
     run,
@@ -32,7 +33,7 @@ def test_nothing_runs_twice_and_nothing_is_lost(seed):
     [
         pytest.param("twice", 13, [(recover, "require_off")], marks=pytest.mark.runs_twice),
         ("mixed", 21, [(takeover, "rollback_commands")]),
-        ("lost", 21, [(holds, "holds_for"), (holds, "holds_for_others")]),
+        ("lost", 21, [(holds, "holds_for"), (other_holds, "hold_jobs")]),
         ("lost", 50, [(receivers, "parse_receivers")]),
         ("untrue", 11, [(rollback.DiskRollback, "obstacle")]),
         ("stale", 9, [(plan, "why_too_old")]),

@@ -43,7 +43,16 @@ def each_guest(lab):
 
 
 def all_guests(lab):
-    return lambda policy: call(lab, "migrate", {"guests": "all", "to": "pve2", "policy": policy})
+    def run(policy):
+        # A selection is refused as a whole if an option is not for each of its guests.
+        guests = "all"
+        if "with_conntrack_state" in policy:
+            guests = [VM, BUSY]
+        if "restart_timeout" in policy:
+            guests = [CT]
+        return call(lab, "migrate", {"guests": guests, "to": "pve2", "policy": policy})
+
+    return run
 
 
 def drain(lab):
