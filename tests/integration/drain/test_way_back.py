@@ -392,3 +392,30 @@ def test_a_guest_that_ha_brings_back_must_pass_its_health_check():
     with mock.patch.object(Proofs, "read", fails_at_home):
         result = role(lab, "returned", proof="true")
     assert result.get("failed") and "fails on pve1" in result["msg"]
+
+
+@pytest.mark.parametrize(
+    ("ends_by_hand", "said"),
+    [(False, "vm:101 did not come back to pve1: they are stopped"), (True, "is on pve3, not on pve1")],
+)
+def test_a_guest_that_was_stopped_while_ha_had_it_away_is_named(ends_by_hand, said):
+    lab = left_to_ha({100: {}, 101: {}})
+    sh(lab, "pve3", "ha-manager set vm:101 --state stopped")
+    lab.advance(120)
+    if ends_by_hand:
+        sh(lab, "pve3", "ha-manager crm-command node-maintenance disable pve1")
+        lab.advance(300)
+    (warning,) = role(lab, "returned")["warnings"]
+    assert said in warning and "101" in warning and "100" not in warning
+
+
+@pytest.mark.parametrize("fails", [True, False])
+def test_a_guest_that_ha_has_recovered_from_the_drained_node_is_named(fails):
+    guests = {100: {}, 101: {"name": "rests", "ha": {"state": "stopped"}, "running": False}}
+    lab = drained(guests, options={"stopped": False, "maintenance": False})
+    if fails:
+        kill(lab)
+        lab.advance(400)
+        bring_back(lab)
+    named = [warning.partition(",")[0] for warning in role(lab, "returned")["warnings"]]
+    assert named == ([f"101 rests is on {lab.cluster.guest(101).node}"] if fails else [])

@@ -48,6 +48,7 @@ from .prepare import planning_snapshots, resolve_guests
 from .record import DrainRecord
 from .request import DrainRequest, ModeOptions
 from .result import explain_refusal
+from .staying_away import staying_away_warnings
 from .unrecorded import no_record_message, nothing_recorded_warning, unreadable_message, would_see_earlier_drain
 from .way_back import WayBack
 
@@ -181,7 +182,13 @@ def bring_back(
             )
         request.safeguards.require(work.record.safeguards, work.record.title)
         work.require_node_not_held()
-        return _after_maintenance(WayBack(work, request, report, check=check), _bring_back)
+        way = WayBack(work, request, report, check=check)
+        result = _after_maintenance(way, _bring_back)
+        if not check and not way.switch_due and not loans_of_kind(work.record, MAINTENANCE_MODE):
+            named = {row["vmid"] for row in result["left"]}
+            named |= {int(sid.partition(":")[2]) for sid in way.switch.get("to_return", ())}
+            result["warnings"] += staying_away_warnings(work, but=named | request.policy.exclude)
+        return result
 
 
 def _bring_back(way: WayBack) -> dict[str, Any]:

@@ -369,8 +369,8 @@ def _result(
         to_return = sorted({*before.to_return, *to_return} - {item.sid for item in now.services} - request.staying_away)
         if to_return and now is not before:
             warning = (
-                f"{', '.join(to_return)} did not come back to {before.node}: an HA rule prevents it, or they have been"
-                " on a node with a newer version."
+                f"{', '.join(to_return)} did not come back to {before.node}: they are stopped, an HA rule prevents it,"
+                " or they have been on a node with a newer version."
             )
     return {
         "changed": needed,
