@@ -72,6 +72,20 @@ def test_moves_pauses_and_memory_are_recorded(lab: Lab) -> None:
     assert not list(record.failures())
 
 
+@pytest.mark.parametrize("how", ["migrate", "shutdown"])
+def test_a_pause_includes_the_shutdown(how):
+    lab = Lab.from_dict(CLUSTER | {"guests": {200: CLUSTER["guests"][200] | {"shutdown": "40s"}}})
+    record = Record(lab.cluster)
+    if how == "migrate":
+        lab.wait_task(lab.post("/nodes/pve1/lxc/200/migrate", {"target": "pve3", "restart": 1}))
+    else:
+        lab.wait_task(lab.post("/nodes/pve1/lxc/200/status/shutdown", {}))
+        lab.advance(2)
+        lab.wait_task(lab.post("/nodes/pve1/lxc/200/status/start", {}))
+    lab.advance(5)
+    assert 40 <= record.stories()[0].paused < 50
+
+
 def test_a_failure_has_its_cause(lab: Lab) -> None:
     record = Record(lab.cluster)
     phrases.apply(record, "migration of 100 fails")

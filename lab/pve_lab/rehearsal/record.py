@@ -25,6 +25,7 @@ _DOWNTIME = re.compile(r"downtime (\d+) ms")
 _TUNNEL = re.compile(r"started tunnel worker .*tunnel:(\d+):")
 _STAMP = re.compile(r"^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d ")
 _ABORTED = re.compile(r"^migration aborted \(duration [\d:]+\): ")
+_SHUTDOWNS = ("qmshutdown", "vzshutdown", "vzmigrate")
 _TASKS = {
     "qmigrate": "Migration of {}",
     "vzmigrate": "Migration of {}",
@@ -98,6 +99,7 @@ class Record:
         self._where = self._places()
         self._serving = self._served()
         self._down: dict[int, tuple[float, str]] = {}
+        self._shutdowns: dict[int, tuple[float, Task]] = {}
         self._stories: dict[int, Story] = {}
         self.memory: dict[str, list[tuple[float, int]]] = {name: [] for name in cluster.nodes}
         self._counted: dict[str, list[int]] = {}
@@ -121,6 +123,8 @@ class Record:
     def _starts(self, task: Task) -> None:
         self._tasks.append((self.seconds, task))
         self._running.append(task)
+        if task.type in _SHUTDOWNS and int(task.id) in self.cluster.nodes[task.node].running:
+            self._shutdowns[int(task.id)] = self.seconds, task
 
     def _busy(self) -> bool:
         self._running = [task for task in self._running if task.running]
@@ -172,7 +176,7 @@ class Record:
                     self._story(vmid).path.append(node)
             self._where = where
         for vmid in self._serving - serving:
-            self._down[vmid] = self.seconds, self._why(vmid)
+            self._down[vmid] = self._down_since(vmid), self._why(vmid)
         for vmid in serving - self._serving:
             if vmid in self._down:
                 since, why = self._down.pop(vmid)
@@ -189,6 +193,14 @@ class Record:
         entry = self.cluster.guest(vmid)
         config = self.cluster.config(entry).current if entry is not None else {}
         return config.get("name") or config.get("hostname") or ""
+
+    def _down_since(self, vmid: int) -> float:
+        """A guest is without service from the start of its shutdown."""
+        if vmid in self._shutdowns:
+            began, task = self._shutdowns.pop(vmid)
+            if task.running or task.exitstatus == "OK":
+                return began
+        return self.seconds
 
     def _why(self, vmid: int) -> str:
         """Why a guest does not run any more."""

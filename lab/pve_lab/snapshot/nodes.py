@@ -19,6 +19,8 @@ from pve_lab.snapshot.observed import Observed
 from pve_lab.snapshot.source import Source, rows
 
 _VERSION = re.compile(r"\d+\.\d+\.\d+(?:~\d+)?")
+_SERIES = re.compile(rf"{KERNEL}\d+\.\d+$")
+_IMAGE = re.compile(rf"{KERNEL}(\d.*-pve)(?:{SIGNED})?$")
 
 
 def nodes(source: Source, notes: Notes, observed: Observed, guests: Guests) -> dict[str, dict[str, Any]]:
@@ -65,13 +67,13 @@ def _alive(item: Map, facts: Map, by_guests: int) -> dict[str, Any]:
 
 def _node(facts: Map, number: int) -> dict[str, Any]:
     version = _VERSION.match(facts.text("version", ""))
-    packages = {name: str(value) for name, value in facts.map("packages").rest()}
+    packages = {name: str(value) for name, value in facts.map("packages").rest() if not _SERIES.match(name)}
     links = [address for address in facts.names("links") if _valid(address)]
     found = {
         "version": version[0] if version else None,
         "qemu": packages.get("pve-qemu-kvm", "").partition("-")[0],
         "kernel": facts.text("kernel"),
-        "kernels": [name.removeprefix(KERNEL).removesuffix(SIGNED) for name in packages if name.startswith(KERNEL)],
+        "kernels": [image[1] for name in packages if (image := _IMAGE.match(name))],
         "cpu": _cpu(facts.map("cpu")),
         "swap": facts.size("swap_total"),
         "uptime": facts.integer("uptime"),
@@ -104,10 +106,10 @@ def _updates(facts: Map) -> dict[str, str]:
     """Packages that wait. A new release may bring a kernel of another series, which the snapshot does not show."""
     waiting = {name: str(value) for name, value in facts.map("updates").rest()}
     release = parts(waiting.get("pve-manager", ""))[:2]
-    kernels = {value for name, value in waiting.items() if name.startswith(KERNEL)}
+    kernels = {value for name, value in waiting.items() if _SERIES.match(name)}
     if not kernels and release > parts(facts.text("release", "99"))[:2]:
         kernels = {profile(release).kernel.removesuffix("-pve")}
-    updates = {name: value for name, value in waiting.items() if not name.startswith(KERNEL)}
+    updates = {name: value for name, value in waiting.items() if not _SERIES.match(name)}
     return updates | {kernel_package(f"{kernel}-pve"): kernel for kernel in kernels}
 
 

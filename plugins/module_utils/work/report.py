@@ -7,6 +7,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from ..api.rehearsal import is_rehearsal
 from ..common.quantity import format_duration
 
 Row = Mapping[str, Any]
@@ -21,8 +22,11 @@ def label_of(row: Row) -> str:
 
 
 def format_downtime(row: Row) -> str:
-    """Return ``, paused for 64 ms`` for a live move, ``, down for 6 s`` for a restart; empty if unknown."""
-    if (downtime_ms := row.get("downtime_ms")) is None:
+    """Return ``, paused for 64 ms`` for a live move, ``, down for 6 s`` for a restart; empty if unknown.
+
+    A rehearsal has its own figure, which leaves out the time that Ansible needs on the fast clock.
+    """
+    if (downtime_ms := row.get("downtime_ms")) is None or is_rehearsal():
         return ""
     if row.get("type") == "lxc" or row.get("mode") == "restart":
         return f", down for {format_duration(downtime_ms / 1000)}"

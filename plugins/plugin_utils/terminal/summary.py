@@ -7,6 +7,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from ...module_utils.api.rehearsal import is_rehearsal
 from ...module_utils.common.propstring import natural_sort_key
 from ...module_utils.common.quantity import format_count, format_duration, format_short_list
 from ...module_utils.work.report import label_of
@@ -24,7 +25,8 @@ def summary_lines(report: Mapping[str, Any]) -> Iterator[str]:
         for lines in table(_node_rows(report), WIDTH):
             yield from lines
         yield from _homing_lines(report)
-    if guests := list(_guest_rows(report)):
+    # A rehearsal prints its own table of downtimes.
+    if not is_rehearsal() and (guests := list(_guest_rows(report))):
         yield ""
         for lines in table_with_reasons([("Guest", "Downtime", "How", ""), *guests], WIDTH):
             yield from lines

@@ -22,6 +22,7 @@ def test_a_playbook_is_rehearsed_and_nobody_is_notified(tmp_path: Path, capfd: p
     printed = capfd.readouterr().out
     assert code == 0, printed
     assert "No guest and no disk was lost" in printed
+    assert "Paused" in printed and "paused for" not in printed, "one downtime for a guest"
     assert any(story["path"][0] == "pve2" for story in json.loads(report.read_text(encoding="utf-8"))["stories"])
     assert not got
 

@@ -153,3 +153,13 @@ def test_a_damaged_snapshot_makes_a_copy_or_is_explained() -> None:
             refused += 1
             assert re.fullmatch(r"\S.*: .+", str(error))
     assert 10 < refused < 100
+
+
+def test_a_copy_has_all_updates_and_takes_no_other_package_for_a_kernel():
+    helper = {"packages": {"proxmox-kernel-helper": "9.0.3"}, "updates": {"proxmox-kernel-helper": "9.0.4"}}
+    lab = Lab.from_dict({"nodes": {"pve1": {"release": "9.1", "upgrade": "9.2", **helper}}})
+    original = lab.cluster.nodes["pve1"]
+    copy = load(document(taken(lab))[0]).nodes["pve1"]
+    assert "corosync" in original.packages_pending
+    assert copy.packages_pending == original.packages_pending
+    assert set(copy.kernels) <= {original.kernel}

@@ -4,7 +4,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
@@ -34,7 +33,6 @@ PACKAGES = frozenset(
     }
 )
 """The packages whose versions matter when a guest moves or a node restarts."""
-_KERNEL = re.compile(r"^proxmox-kernel-\d+\.\d+$")
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,8 +68,8 @@ class NodeFacts:
 
     Memory in bytes. ``clock_offset`` in seconds against the node that the API answered on, good to ten seconds: it is
     told from what the local HA resource managers wrote last. ``machines`` are those that QEMU there can start.
-    ``links`` are corosync's addresses of the node, link 0 first. ``updates`` are the versions that ``packages`` and the
-    kernel can be upgraded to. ``network`` says how far ``interfaces`` can be trusted. ``memory_own`` is what the
+    ``links`` are corosync's addresses of the node, link 0 first. ``updates`` are the versions that ``packages`` can be
+    upgraded to. ``network`` says how far ``interfaces`` can be trusted. ``memory_own`` is what the
     node needs for itself, and ``zfs_cache`` is only read where that is much. ``assumed_cache`` is left
     out of the former without proof; see :mod:`memory`. ``memory_shared`` is what KSM saves. ``huge_pages`` are only
     read if a VM of another node needs some; the free ones are a part of ``memory_own``.
@@ -135,7 +133,7 @@ def network_fields(rows: Iterable[Mapping[str, Any]]) -> dict[str, Any]:
 
 
 def package_fields(rows: Iterable[Mapping[str, Any]]) -> dict[str, Any]:
-    """Return the installed versions and available updates of the relevant packages and the kernel.
+    """Return all updates, and the installed versions of their packages, of the relevant ones and of the kernel.
 
     :param rows: the rows of ``GET /nodes/{node}/apt/versions``.
     """
@@ -145,11 +143,10 @@ def package_fields(rows: Iterable[Mapping[str, Any]]) -> dict[str, Any]:
     packages = {}
     updates = {}
     for name, row in known:
-        if name in PACKAGES or name == newest:
-            packages[name] = str(row["OldVersion"])
-        has_update = row.get("Version") not in (None, row["OldVersion"])
-        if has_update and (name in PACKAGES or _KERNEL.match(name)):
+        if row.get("Version") not in (None, row["OldVersion"]):
             updates[name] = str(row["Version"])
+        if name in PACKAGES or name == newest or name in updates:
+            packages[name] = str(row["OldVersion"])
     return {"packages": packages, "updates": updates}
 
 
