@@ -1,16 +1,12 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Predicts when the HA manager will start a move that is requested now.
-
-Its master acts on requests once in ten seconds, and so does the local resource manager of each node on what the master
-wants. Both write down when they did last, so the next times are known.
-"""
+"""Predicts when the HA master acts on a request. It does so once in ten seconds, and writes down when it last did."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 
-from ...model.ha.manager import MOVING, HaStatus
+from ...model.ha.manager import HaStatus
 from ...model.ha.timing import HA_ROUND_S
 
 QUEUED = 1.0
@@ -21,37 +17,16 @@ EARLY = 1.0
 
 @dataclass(slots=True)
 class HaRounds:
-    """The last known times of the rounds of the HA master and of each node's resource manager.
-
-    Times are of the controller's clock.
-    """
+    """The last known time of a round of the HA master, on the controller's clock."""
 
     master: float | None = None
-    nodes: dict[str, float] = field(default_factory=dict)
 
     def update_from_status(self, status: HaStatus, cluster_time: float, now: float) -> None:
-        """Take the times of the last rounds from the status of the HA manager.
+        """Take the time of the last round from the status of the HA manager.
 
         :param cluster_time: Unix seconds in the cluster when the clock showed ``now``.
         """
         self.master = _to_local_clock(status.timestamp, cluster_time, now)
-        busy = {service.node for service in status.services.values() if service.state in MOVING}
-        for node, written in status.written.items():
-            # While a resource manager carries out moves, it writes at the end of its round, not at the start.
-            at = _to_local_clock(written, cluster_time, now) if node not in busy else None
-            if at is not None:
-                self.nodes[node] = at
-
-    def began(self, node: str, at: float) -> None:
-        """Note the time of a node's round, known from a move that started without waiting for another."""
-        self.nodes[node] = at
-
-    def begins(self, node: str, now: float) -> float:
-        """Return the earliest time at which a move away from ``node`` can start if it is requested now."""
-        if self.master is None or node not in self.nodes:
-            return now
-        decided = _next_round(self.master, now)
-        return max(now, _next_round(self.nodes[node], decided - EARLY) - EARLY)
 
     def seconds_to_next_round(self, now: float) -> float:
         """Return the seconds until the master's next round for a request made now; 0 if unknown."""

@@ -3,8 +3,7 @@
 """Chooses the next move to start, if the limits allow one.
 
 What the user wants first comes first, then the order of the plan, with exceptions that keep the links busy. The HA
-manager starts moves only at one of its rounds: so it is asked shortly before one, for slots that will then
-be free.
+manager starts moves only at one of its rounds: so it is asked shortly before one.
 
 Requests: 2 in half a minute while moves wait that the HA manager is to be asked for.
 """
@@ -18,18 +17,14 @@ from typing import NamedTuple
 
 from ...api import read
 from ...api.errors import ApiError
-from ...api.progress import Phase
 from ...api.session import Session
-from ...api.upid import Upid
 from ...common.grouped import group_by_key
 from ...common.ignoring import log_ignored
 from ...model.moves.move import Mode
-from ...planning.placement.estimate import Rates
 from ...planning.placement.plan import ParallelLimits
 from ...planning.placement.progress import DrainMove
 from ..move.follow import MoveFollower
-from ..move.handle import MoveHandle
-from .ha_rounds import EARLY, HaRounds
+from .ha_rounds import HaRounds
 from .second_attempts import SecondAttempts
 from .state import RunState
 from .trial import held_by_first_restart
@@ -105,7 +100,6 @@ class MoveSlots:
 class MoveQueue:
     """Chooses which waiting move starts next.
 
-    :ivar begins: the monotonic time at which the HA manager is expected to start each requested move, by move ID.
     :ivar read_at: the monotonic time at which the times of the HA rounds were last read.
     :ivar joins_maintenance: whether maintenance mode starts beside the HA moves, so that all are queued at once.
     """
@@ -116,30 +110,9 @@ class MoveQueue:
     limits: ParallelLimits
     order: tuple[int, ...] = ()
     rounds: HaRounds = field(default_factory=HaRounds)
-    begins: dict[int, float] = field(default_factory=dict)
     read_at: float | None = None
-    rates: Rates | None = None
     joins_maintenance: Callable[[], bool] = bool
     second_attempts: SecondAttempts = field(default_factory=SecondAttempts)
-
-    def asked(self, entry: DrainMove, moving: MoveHandle, now: float) -> None:
-        """Note when the HA manager is expected to start a move that was just requested."""
-        if moving.ha:
-            self.begins[entry.move.id] = self.rounds.begins(moving.source, now)
-
-    def started(self, entry: DrainMove, moving: MoveHandle, now: float) -> None:
-        """Learn the time of an HA round from a move whose task has just become known."""
-        foreseen = self.begins.pop(entry.move.id, None)
-        if foreseen is None or moving.task is None:
-            return
-        time = self.view.cluster_time(moving.source)
-        if time is None:
-            # Keep what is known of the HA rounds so far.
-            return
-        at = now - (time - Upid.parse(moving.task).start)
-        if at - foreseen < 2 * EARLY:
-            # The move did not have to wait for another one, so its start marks a round.
-            self.rounds.began(moving.source, at)
 
     def targets(self, entry: DrainMove) -> tuple[str, ...]:
         """Return the targets left for a move, best first.
@@ -222,9 +195,8 @@ class MoveQueue:
         """Yield each move that may be requested now, with the slots that it would use when it starts.
 
         Moves that only the HA manager has to notice copy nothing any more. A guest that has yet to start on its target
-        keeps its slot, so that no other follows one that cannot. Those that are over when the HA manager
-        begins free their slots for the moves requested from it. A request takes its slot at once, because a move
-        that borrowed it could take longer than planned.
+        keeps its slot, so that no other follows one that cannot. A move holds its slot from its request to its
+        end: HA may begin at once, and a busy VM can take much longer than its log suggests.
         """
         going = {number: item for number, item in all_going.items() if not item.landed or item.holds_guest_off}
         all_slots = self._slots_used_by(going.values())
@@ -238,10 +210,7 @@ class MoveQueue:
     def _slots_at_next_ha_round(
         self, going: Mapping[int, MoveFollower], waiting: Iterable[DrainMove], now: float
     ) -> dict[str, MoveSlots]:
-        """Return, by source, the slots that will be in use when the HA manager starts what is requested now.
-
-        What has not started yet may start at any time.
-        """
+        """Return, by source, the slots that may be in use when the HA manager starts what is requested now."""
         sources = {entry.move.source for entry in waiting if entry.move.ha}
         if not sources:
             return {}
@@ -253,9 +222,7 @@ class MoveQueue:
         for source in sources:
             if any(move.source == source for move in others) and self.rounds.seconds_to_next_round(now) > SHORTLY:
                 continue
-            begin = self.rounds.begins(source, now) - now
-            left = [item for number, item in going.items() if not self._ends_within(begin, number, item)]
-            found[source] = self._slots_used_by(left, first)
+            found[source] = self._slots_used_by(going.values(), first)
         return found
 
     def _slots_used_by(self, going: Iterable[MoveFollower], more: Iterable[MoveRoute] = ()) -> MoveSlots:
@@ -277,15 +244,6 @@ class MoveQueue:
         if any(entry.harm for entry in risky):
             return False
         return not risky or any(entry.arrived for entry in risky)
-
-    def _ends_within(self, seconds: float, number: int, follower: MoveFollower) -> bool:
-        """Return whether a move is sending the last of its data, and will be over within ``seconds``."""
-        move, progress = self.state.entries[number].move, follower.progress
-        last = Phase.MEMORY if move.mode is Mode.ONLINE else Phase.DISKS
-        left = {Phase.FINISHING: 0.0, last: progress.eta}.get(progress.phase)
-        ago = self.session.clock.monotonic() - follower.read_at
-        self.rates = self.rates or Rates.of(self.view.cached_state(), self.view.policy.judge.thresholds)
-        return left is not None and left + self.rates.overhead_seconds(move.mode, move.replica) - ago <= seconds
 
     def _read_rounds(self, now: float) -> None:
         """Update the known times of the HA rounds, at most twice a minute."""

@@ -294,7 +294,6 @@ class StepMoves:
             entry, moving = self.state.entries[number], follower.moving
             if moving.task is not None and moving.task not in self.state.own_tasks:
                 self.state.change(entry, handle=moving.as_dict())
-                self.queue.started(entry, moving, self.session.clock.monotonic())
 
     def _record_arrival(self, entry: DrainMove, row: Mapping[str, Any]) -> None:
         self.view.forget()
@@ -567,7 +566,6 @@ class StepMoves:
             except MobilityError as error:
                 return self._handle_failed_request(entry, decision, error)
             report_ejected(self.report, moving.guest, moving.discs, is_recorded=self.lease is not None)
-            self.queue.asked(entry, moving, self.session.clock.monotonic())
         self._notices.pop(entry.move.id, None)
         entry.started = True
         entry.ran |= moving.ran
