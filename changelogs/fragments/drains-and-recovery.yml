@@ -16,6 +16,11 @@ bugfixes:
   - replication_job, migrate - without SSH, a ZFS volume that is larger than the used space of its storage counts as thin.
   - pve-lab - a node drops the state of a replication job whose guest has left, and ``auto-rebalance=0`` also exempts a guest's partners.
   - drain, migrate, rolling_upgrade - a migration that was requested from HA could overlap with another one, against ``parallel``.
+  - drain, drain_node - a return warns of guests that stay away because HA or a user has taken them off the node.
+  - cluster_info, pve-lab - a rehearsal has the updates of all packages that ``pveversion -v`` lists, such as corosync and microcode.
+    Take the cluster snapshot again, and update ``pve-lab`` too.
+  - pve-lab - a rehearsal prints one measured downtime for a guest, which includes its shutdown.
 minor_changes:
+  - The record of a drain that has paused HA's balancer has format 10. Older records still open.
   - drain, rolling_upgrade - the warning ``ha-ignores-limits`` names the limits that do not hold where HA migrates by itself.
     ``corosync-flooded`` counts those migrations as parallel.

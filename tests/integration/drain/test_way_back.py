@@ -6,7 +6,8 @@ from unittest import mock
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.execution.drain import prepare, way_out
+from ansible_collections.pve.mobility.plugins.module_utils.api.errors import MobilityError
+from ansible_collections.pve.mobility.plugins.module_utils.execution.drain import prepare, staying_away, way_out
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.request import ModeOptions
 from ansible_collections.pve.mobility.plugins.module_utils.execution.guest.proofs import Proofs
 from pve_lab.pve.storage import Storages
@@ -113,6 +114,13 @@ def test_guests_with_a_preferred_node_take_turns_and_the_mode_keeps_their_node_e
     lab.advance(600)
     assert is_in_maintenance(lab) and "pve1" not in places(lab).values()
     assert not role(lab, "drained", pinned="auto", require_empty=True)["changed"]
+
+
+@pytest.mark.main_path
+def test_busy_vms_take_turns_although_their_logs_promise_an_early_end():
+    busy = {"memory": "16G", "memory_used": "14G", "dirty_rate": "500M", "working_set": "12G"}
+    lab = drained({100: busy, 101: busy, 102: busy}, options={"parallel": 1}, ha={"master": "pve3"})
+    assert most_at_once(lab.cluster, lambda task: task.node) == 1
 
 
 @pytest.mark.parametrize("options", [{"shells": False}, {"exclude": ["101"]}, {"maintenance": False}], ids=str)
@@ -409,13 +417,23 @@ def test_a_guest_that_was_stopped_while_ha_had_it_away_is_named(ends_by_hand, sa
     assert said in warning and "101" in warning and "100" not in warning
 
 
+@pytest.mark.parametrize(("state", "check"), [("returned", False), ("returned", True), ("restored", False)])
 @pytest.mark.parametrize("fails", [True, False])
-def test_a_guest_that_ha_has_recovered_from_the_drained_node_is_named(fails):
+def test_a_guest_that_ha_has_recovered_from_the_drained_node_is_named(fails, state, check):
     guests = {100: {}, 101: {"name": "rests", "ha": {"state": "stopped"}, "running": False}}
     lab = drained(guests, options={"stopped": False, "maintenance": False})
     if fails:
         kill(lab)
         lab.advance(400)
         bring_back(lab)
-    named = [warning.partition(",")[0] for warning in role(lab, "returned")["warnings"]]
+    named = [warning.partition(",")[0] for warning in role(lab, state, check=check)["warnings"]]
     assert named == ([f"101 rests is on {lab.cluster.guest(101).node}"] if fails else [])
+
+
+def test_a_finished_return_does_not_fail_because_it_cannot_name_who_stays_away():
+    lab = left_to_ha({100: {}, 101: {"ha": {"state": "stopped"}, "running": False}})
+    assert role(lab, "returned", check=True)["warnings"] == []
+    with mock.patch.object(staying_away, "read_resources", side_effect=MobilityError("No answer.")):
+        result = role(lab, "returned")
+    assert not result.get("failed")
+    assert result["warnings"] == ["It is unknown whether other guests of pve1 stay away: No answer."]

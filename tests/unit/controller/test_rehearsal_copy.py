@@ -12,6 +12,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.connection import
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Invalid
 from ansible_collections.pve.mobility.plugins.module_utils.api.rehearsal import COPY_VARIABLE, with_simulated_connection
 from ansible_collections.pve.mobility.plugins.module_utils.api.transport import Transport
+from ansible_collections.pve.mobility.plugins.plugin_utils.reports.maintenance import of_nodes
+from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.summary import summary_lines
 
 COPY = {
     "hosts": ["127.0.0.1:1"],
@@ -63,3 +65,11 @@ def test_a_token_is_kept_if_the_copy_knows_it(description, secret, user):
         {"api_host": ["pve1.example.org"], "api_user": "mobility@pve", "api_token_secret": secret}
     )
     assert (options["api_host"], options["api_user"]) == (COPY["hosts"], user)
+
+
+@pytest.mark.parametrize("description", ["", "lab.json"])
+def test_the_summary_of_an_upgrade_leaves_the_downtimes_to_a_rehearsal(monkeypatch, description):
+    monkeypatch.setenv(COPY_VARIABLE, description)
+    guest = {"vmid": 120, "name": "gpu", "state": "started again", "why": "", "outage_s": 265}
+    report = of_nodes("", [{"name": "pve1", "state": "done", "stopped": [guest]}])
+    assert ("4 min 25 s" in "".join(summary_lines(report))) == (not description)

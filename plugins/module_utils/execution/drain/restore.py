@@ -96,6 +96,8 @@ def _after_maintenance(
         if way.switch_due:
             return way.added_to({"switch_due": way.switch_due})
         result = undo(way)
+        if not gives_up:
+            warnings += staying_away_warnings(way)
     except MobilityError as error:
         error.details = way.added_to(error.details)
         raise
@@ -182,13 +184,7 @@ def bring_back(
             )
         request.safeguards.require(work.record.safeguards, work.record.title)
         work.require_node_not_held()
-        way = WayBack(work, request, report, check=check)
-        result = _after_maintenance(way, _bring_back)
-        if not check and not way.switch_due and not loans_of_kind(work.record, MAINTENANCE_MODE):
-            named = {row["vmid"] for row in result["left"]}
-            named |= {int(sid.partition(":")[2]) for sid in way.switch.get("to_return", ())}
-            result["warnings"] += staying_away_warnings(work, but=named | request.policy.exclude)
-        return result
+        return _after_maintenance(WayBack(work, request, report, check=check), _bring_back)
 
 
 def _bring_back(way: WayBack) -> dict[str, Any]:
