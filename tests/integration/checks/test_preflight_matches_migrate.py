@@ -22,6 +22,8 @@ from tests.helpers.client import Lab
 from tests.helpers.inprocess import LabSession, reading
 from tests.helpers.one_move import check_move
 
+pytestmark = pytest.mark.main_path
+
 ZFS = {"type": "zfspool", "content": "images,rootdir", "sparse": True, "size": "1T"}
 CLUSTER: dict[str, Any] = {
     "nodes": ["pve1", "pve2", "pve3"],

@@ -83,3 +83,11 @@ def test_a_storage_is_defined_with_its_datasets(site):
 def test_the_migration_network_is_set(site):
     twice(site, "migration_network", {"network": "10.0.0.0/24", "accept": "network-corosync"})
     assert site.lab.api("/cluster/options")["migration"]["network"] == "10.0.0.0/24"
+
+
+@pytest.mark.parametrize("insecure", [{"type": "insecure"}, {"replication": {"type": "insecure"}}], ids=str)
+def test_nothing_is_sent_unencrypted_unless_the_network_is_isolated(site, insecure):
+    variables = {"network": "10.0.0.0/24", "accept": "network-corosync", **insecure}
+    with pytest.raises(AssertionError, match="set migration_network_isolated"):
+        play(site, "migration_network", variables)
+    assert not {"migration", "replication"} & site.lab.api("/cluster/options").keys()

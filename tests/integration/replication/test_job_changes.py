@@ -22,6 +22,8 @@ from tests.helpers.client import Lab
 from tests.helpers.inprocess import LabSession
 from tests.integration.replication.replicas import GUESTS, control, declare, home_from, jobs, migrate, start, synced
 
+pytestmark = pytest.mark.main_path
+
 
 @pytest.fixture
 def lab() -> Lab:
@@ -253,7 +255,6 @@ def test_another_lock_does_not_matter() -> None:
 # ---------------------------------------------------------------- settings
 
 
-@pytest.mark.main_path
 def test_only_what_is_given_changes(lab: Lab) -> None:
     declare(lab, replicas=["pve1", "pve2"], schedule="mon..fri 22:00", rate=80.5, comment=" nightly\n")
     assert float(jobs(lab)["pve2"]["rate"]) == 80.5

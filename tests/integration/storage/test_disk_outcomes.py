@@ -19,6 +19,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.storage.stor
 from tests.helpers.client import Lab
 from tests.helpers.inprocess import LabSession, reading
 
+pytestmark = pytest.mark.main_path
+
 STORAGES: dict[str, Any] = {
     "dir": {"type": "dir", "path": "/srv/dir", "content": "images,rootdir"},
     "nas": {"type": "nfs", "server": "10.0.0.9", "export": "/x", "content": "images,rootdir,iso,backup,vztmpl"},

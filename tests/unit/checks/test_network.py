@@ -67,6 +67,11 @@ FIXTURES = [
         lambda: on("bridge=vmbr0,trunks=5;10-20", Interface("vmbr0", "bridge", True, vlan_aware=True, vids=((5, 15),))),
         lambda: on("bridge=vmbr0,trunks=5;10-20", Interface("vmbr0", "bridge", True, vlan_aware=True, vids=((5, 20),))),
     ),
+    Fixture(
+        "vlan-missing",
+        lambda: on("bridge=vmbr0,tag=5,trunks=20", Interface("vmbr0", "bridge", True, vlan_aware=True, vids=((5, 9),))),
+        lambda: on("bridge=vmbr0,tag=5,trunks=9", Interface("vmbr0", "bridge", True, vlan_aware=True, vids=((5, 9),))),
+    ),
     Fixture("nic-mtu", lambda: on("bridge=vmbr0,mtu=9000", PLAIN), lambda: on("bridge=vmbr0,mtu=9000", JUMBO)),
     Fixture("nic-mtu", lambda: on("bridge=vmbr0,mtu=9000", PLAIN), lambda: on("bridge=vmbr0,mtu=1", PLAIN)),
     Fixture("bridge-mtu", lambda: on("bridge=vmbr0", PLAIN, JUMBO), lambda: on("bridge=vmbr0", JUMBO, PLAIN)),
