@@ -2004,3 +2004,142 @@ releases:
       name: role_output
       namespace: ''
     release_date: '2027-01-02'
+  1.9.0:
+    changes:
+      bugfixes:
+      - all modules - print plans and progress to standard error if the callback prints
+        JSON, so that standard output stays valid.
+      - all roles except offsite_copies - treat the keyword ``check_mode`` like ``--check``.
+      - cluster_info, pve-lab - a rehearsal has the updates of all packages that ``pveversion
+        -v`` lists, such as corosync and microcode. Take the cluster snapshot again,
+        and update ``pve-lab`` too.
+      - cluster_options, node_maintenance - no longer let HA migrate a guest over
+        the data that a recovery keeps.
+      - cluster_ready - an unfinished drain counts as a node that is away. A repeated
+        play could shut down a VM whose replica was there.
+      - drain, drain_node - a return warns of guests that stay away because HA or
+        a user has taken them off the node.
+      - drain, migrate, rolling_upgrade - a migration that was requested from HA could
+        overlap with another one, against ``parallel``.
+      - drain_node - a limit that HA does not obey no longer refuses the return of
+        a token without the feature ``ha``. Nor does a guest that HA's balancer cannot
+        send to the node.
+      - drain_node - a refused return starts each guest that can run in maintenance
+        mode, and names the others.
+      - drain_node - maintenance mode works again if the inventory lacks the node,
+        and from a host that is not a node.
+      - migrate - also report ``corosync-flooded`` for a single guest.
+      - migrate - check the replication jobs of a VM on shared storage. Check mode
+        passed what Proxmox VE refused.
+      - migrate - do not fail for ``mode`` if the guest is already on its target.
+      - migrate - fail in check mode if HA keeps repeating the wanted migration, and
+        a finding blocks it.
+      - migrate - migrate none of several guests if an option does not work for one
+        of them.
+      - migrate - refuse in check mode too that guests of a negative affinity rule
+        go to the same node.
+      - migrate - while a guest is off after a failed restart migration, later items
+        of the loop shut down no other.
+      - migrate, preflight - block a migration that HA is certain to undo (``ha-preferred-node``),
+        and choose a target on which the guest stays. A container was shut down, migrated
+        there and back, and the task failed.
+      - preflight - block what ``migrate`` refuses for its options (``option-refused``).
+      - preflight - do not block a drain on Proxmox VE 9.3 for a guest that leaves
+        its preferred node by maintenance mode.
+      - preflight, upgrade_plan - read the link speed and the guest agents as the
+        run does, and report ``corosync-flooded``. The estimate assumed 10 Gbit/s.
+      - pve-lab - a node drops the state of a replication job whose guest has left,
+        and ``auto-rebalance=0`` also exempts a guest's partners.
+      - pve-lab - a rehearsal prints one measured downtime for a guest, which includes
+        its shutdown.
+      - recover_node - a successful run could leave a replication job enabled, which
+        overwrote the dead node's last writes when it returned. That happened before
+        HA had recovered a guest with two replicas, soon after a migration, and if
+        a node did not list its jobs. The run now waits for HA and says where its
+        guests are. It fails if it cannot read the jobs.
+      - replication_job - do not call a replication a migration after Ctrl-C.
+      - replication_job, migrate - without SSH, a ZFS volume that is larger than the
+        used space of its storage counts as thin.
+      - replication_job, replication_policy - count the first copies that are still
+        to come. Tasks in a loop could overfill a pool without a warning. If only
+        the end of those copies shows whether there is room, ``replication_job`` waits.
+      - replication_job, replication_policy - keep the warnings if the task fails.
+      - replication_policy - list a guest in ``cannot`` if its replica is certain
+        not to fit after the others.
+      - roles - do not overwrite ``item`` when they are included in a loop.
+      - roles - in your own play, advice names the variable of the role, such as ``drain_node_pinned=auto``.
+      - rolling_upgrade - if several nodes enter the role, upgrade only those. A node
+        that ``hosts`` or ``when`` excluded was rebooted too.
+      - rolling_upgrade - refuse hosts that would run one upgrade side by side, because
+        of the strategy ``free`` or of different variables.
+      - rolling_upgrade - report a change for an upgraded node that has not entered
+        the role, also in a resumed run.
+      - rolling_upgrade - stop the later batches after a failure, also if the play
+        has another ``order``.
+      - rolling_upgrade, drain_node - guests that prefer their node migrate within
+        ``parallel`` and the other limits. Maintenance mode migrated them all at once,
+        which could stop all such containers. A drain needs ``pinned=auto`` for that,
+        and a token the feature ``ha``.
+      - rolling_upgrade, drain_node - run your hook even if the role has a file of
+        the same name. The role ran its own file instead, and could reboot a node
+        that the hook would have protected.
+      - zfs_storage, migration_network, replication - accept ``-e zfs_storage_accept=ID``,
+        ``-e migration_network_accept=ID`` and ``-e replication_repair=true``.
+      minor_changes:
+      - The record of a drain that has paused HA's balancer has format 10. Older records
+        still open.
+      - api_access, drain_storage, offsite_copies, replication - the roles print their
+        reports as lines, not as JSON lists.
+      - audit, drain - the new warning ``replica-empty`` advises removing a job whose
+        guest is on shared storage.
+      - drain, rolling_upgrade - the warning ``ha-ignores-limits`` names the limits
+        that do not hold where HA migrates by itself. ``corosync-flooded`` counts
+        those migrations as parallel.
+      - migrate, move_disk, replication_job - a refusal lists all its causes, each
+        with its remedy. Advice for ``target_storage`` names storages of the target.
+      - preflight - ``guest`` and ``target`` take the lists and selectors of ``migrate``,
+        and the guests are counted together.
+      - preflight - add the option ``eject``.
+      - preflight - report in ``not_checked`` what was assumed without SSH, or with
+        saved ``facts``.
+      - replication_job - print a line for each job that is created, changed or removed,
+        also in check mode.
+      - replication_job, replication_policy - warn if a replica that moves to another
+        node loses its schedule or rate limit.
+      - replication_job, replication_policy, apply - warn before removing a replica
+        on a node where HA may start the guest.
+      - roles - a refusal in your own play no longer repeats the printed plan in ``failure.plan``
+        and ``failure.diff``. The module ``drain`` still returns both.
+      - rolling_upgrade, zfs_storage, migration_network - each step is a task with
+        its own name. For short output, use the callback ``pve.mobility.changes``.
+      release_summary: "This release fixes these faults of 1.8.0, which could lose
+        data or stop guests:\n\n- A recovery now waits for HA, and holds the jobs
+        of each guest whose data it keeps. A successful run could leave a job\n  enabled,
+        which overwrote the node's last writes when it returned.\n- ``cluster_options``
+        and ``node_maintenance`` no longer let HA migrate a guest over the data that
+        a recovery keeps.\n- Your hook now runs even if the role has a file of the
+        same name. A node that the hook would have protected was rebooted.\n- If several
+        nodes enter the role ``rolling_upgrade``, it upgrades only those. A node that
+        ``hosts`` or ``when`` excluded was\n  rebooted too.\n- Guests that prefer
+        their node now take turns, in upgrades and in drains with ``pinned=auto``.
+        A token needs the feature ``ha``\n  for that. Maintenance mode could stop
+        all such containers at once.\n- A refused return now starts each guest that
+        can run. The guests that the drain had shut down stayed off.\n- ``cluster_ready``
+        now counts an unfinished drain. A repeated play could shut down a VM whose
+        replica was on that node.\n- ``migrate`` now refuses a migration that HA would
+        undo. A container was shut down twice, and ended where it was.\n- In a loop,
+        ``migrate`` shuts down no further guest while one is off after a failed restart
+        migration.\n- ``replication_job`` now counts the first copies that are still
+        to come. Tasks in a loop could overfill a pool.\n\n**If a node is still off
+        after a recovery with 1.8.0, run recover_node again before the node returns.**\n"
+    fragments:
+    - drains-and-recovery.yml
+    - one-answer.yml
+    - roles-as-runbooks.yml
+    - summary.yml
+    plugins:
+      filter:
+      - description: Internal \- return the findings that fail the role zfs\_storage
+        name: failing_standard
+        namespace: null
+    release_date: '2027-01-02'

@@ -53,6 +53,7 @@ SCENES = {
     "recovery-finished": (RECOVER, None),
     "partners-drain": ("pve.mobility.evacuate_node -e node=pve1 -e pinned=auto", None),
     "partners-recovery": ("pve.mobility.recover_node -e node=pve1 -e powered_off=pve1", None),
+    "balanced-drain": ("pve.mobility.evacuate_node -e node=pve1 -e pinned=auto", "/migrate"),
     "remote-detached": (REMOTE + " -e parallel=1", "/cluster/ha/resources/vm:100"),
     "remote-moving": (REMOTE + " -e parallel=1", "/remote_migrate"),
     "remote-finished": (REMOTE, None),
@@ -67,6 +68,7 @@ SCENES = {
 CLUSTERS = {
     "frozen": HERE / "preferred.yml",
     "partners": HERE / "partners.yml",
+    "balanced": HERE / "balanced.yml",
     "remote": "two-clusters",
     "auto": CHECKOUT / "docs" / "labs" / "installer.yml",
     **dict.fromkeys(("exported", "offsite", "apply"), HERE / "drifted.yml"),

@@ -34,7 +34,7 @@ from tests.integration.upgrade.steps import (
     refuse,
     start,
 )
-from tests.releases.stored import RELEASES, WITH_RECORD, releases_with, unpack
+from tests.releases.stored import WITH_RECORD, releases_with, unpack
 
 __all__ = ["start"]
 
@@ -392,7 +392,7 @@ def test_a_record_in_a_file_locks_others_out_with_the_pool(start, tmp_path):
 
 
 @pytest.mark.parametrize("scene", ["upgrade-emptied", "upgrade-second-node"])
-@pytest.mark.parametrize("release", RELEASES)
+@pytest.mark.parametrize("release", releases_with("upgrade-emptied"))
 def test_an_upgrade_of_an_earlier_release_is_finished(release, scene, tmp_path):
     lab = unpack(release, scene, tmp_path)
     lab.advance(180)

@@ -23,13 +23,13 @@ from pve_lab.snapshot import document, read_snapshot
 from pve_lab.state_dir import FORMAT, load_state, save
 from tests.helpers.as_user import call
 from tests.helpers.client import Lab
-from tests.releases.stored import RELEASES, releases_with, unpack
+from tests.releases.stored import releases_with, unpack
 
 HOME = {100: "pve1", 101: "pve1", 102: "pve1", 120: "pve1", 110: "pve2", 200: "pve2"}
 DRAIN = {"node": "pve1", "policy": {"pinned": "stop", "parallel": 1}}
 
 
-@pytest.fixture(params=RELEASES)
+@pytest.fixture(params=releases_with("files"))
 def stored(request, tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
     # On the machine that has stored them, the runs would be known to be dead.

@@ -57,6 +57,18 @@ def test_borrowed_failback_is_given_back(stored, release, work):
     assert (places(lab), without_failback(lab)) == ({100: "pve1", 101: "pve1"}, [])
 
 
+@pytest.mark.parametrize("release", releases_with("balanced-drain"))
+def test_a_paused_balancer_is_resumed(stored, release):
+    lab = stored("balanced-drain")
+    lab.advance(60)
+    assert [record.format for record in records(lab)] == [10]
+    assert str(lab.get("/cluster/options")["crs"]["ha-auto-rebalance"]) == "0"
+    succeeds(lab, "drain", node="pve1", pinned="auto", take_over=True)
+    succeeds(lab, "drain", node="pve1", state="returned")
+    assert str(lab.get("/cluster/options")["crs"]["ha-auto-rebalance"]) == "1"
+    assert (places(lab), without_failback(lab)) == ({100: "pve1"}, [])
+
+
 @pytest.mark.parametrize("scene", ["remote-detached", "remote-moving", "remote-finished"])
 def test_a_move_between_clusters_is_finished_and_its_sources_are_deleted(stored, release, scene):
     lab = TwoClusters(stored(scene).cluster)
