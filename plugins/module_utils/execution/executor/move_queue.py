@@ -2,29 +2,21 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Chooses the next move to start, if the limits allow one.
 
-What the user wants first comes first, then the order of the plan, with exceptions that keep the links busy. The HA
-manager starts moves only at one of its rounds: so it is asked shortly before one.
-
-Requests: 2 in half a minute while moves wait that the HA manager is to be asked for.
+What the user wants first comes first, then the order of the plan, with exceptions that keep the links busy.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from ...api import read
-from ...api.errors import ApiError
-from ...api.session import Session
 from ...common.grouped import group_by_key
-from ...common.ignoring import log_ignored
 from ...model.moves.move import Mode
 from ...planning.placement.plan import ParallelLimits
 from ...planning.placement.progress import DrainMove
 from ..move.follow import MoveFollower
-from .ha_rounds import HaRounds
 from .second_attempts import SecondAttempts
 from .state import RunState
 from .trial import held_by_first_restart
@@ -32,10 +24,6 @@ from .view import ClusterView
 
 HA_WORKERS = 4
 """Moves of a node that the HA manager carries out at once, where no option says how many."""
-LOOK = 30.0
-"""Seconds after which the times of the HA manager's rounds are read again."""
-SHORTLY = 4.0
-"""How many seconds before a round the HA manager is asked at the earliest, while other moves could take the slots."""
 
 BUSY = 12.0
 """Seconds of copying, by the rate of the plan, that moves in progress should still have ahead of them."""
@@ -100,17 +88,13 @@ class MoveSlots:
 class MoveQueue:
     """Chooses which waiting move starts next.
 
-    :ivar read_at: the monotonic time at which the times of the HA rounds were last read.
     :ivar joins_maintenance: whether maintenance mode starts beside the HA moves, so that all are queued at once.
     """
 
-    session: Session
     state: RunState
     view: ClusterView
     limits: ParallelLimits
     order: tuple[int, ...] = ()
-    rounds: HaRounds = field(default_factory=HaRounds)
-    read_at: float | None = None
     joins_maintenance: Callable[[], bool] = bool
     second_attempts: SecondAttempts = field(default_factory=SecondAttempts)
 
@@ -140,7 +124,8 @@ class MoveQueue:
         ]
         if not waiting:
             return None
-        for entry, places in self._candidates_with_slots(going, waiting, now):
+        places = self._slots_used_by(going.values())
+        for entry in waiting:
             if free := self._free_targets(entry, places, going):
                 return entry, free
         return None
@@ -189,49 +174,19 @@ class MoveQueue:
         free = tuple(name for name in with_slot if not self._is_link_taken(entry, name, going))
         return free if free and free[0] == wanted[0] else ()
 
-    def _candidates_with_slots(
-        self, all_going: Mapping[int, MoveFollower], waiting: Collection[DrainMove], now: float
-    ) -> Iterator[tuple[DrainMove, MoveSlots]]:
-        """Yield each move that may be requested now, with the slots that it would use when it starts.
+    def _slots_used_by(self, going: Iterable[MoveFollower]) -> MoveSlots:
+        """Return the slots with these moves in them, and with a short HA queue until moves are known to work.
 
-        Moves that only the HA manager has to notice copy nothing any more. A guest that has yet to start on its target
-        keeps its slot, so that no other follows one that cannot. A move holds its slot from its request to its
-        end: HA may begin at once, and a busy VM can take much longer than its log suggests.
+        A move holds its slot from its request until it has landed: HA may begin at once, and a busy VM can take much
+        longer than its log suggests. A guest that has yet to start on its target keeps its slot, so that no other
+        follows one that cannot.
         """
-        going = {number: item for number, item in all_going.items() if not item.landed or item.holds_guest_off}
-        all_slots = self._slots_used_by(going.values())
-        managed = self._slots_at_next_ha_round(going, waiting, now)
-        for entry in waiting:
-            if not entry.move.ha:
-                yield entry, all_slots
-            elif entry.move.source in managed:
-                yield entry, managed[entry.move.source]
-
-    def _slots_at_next_ha_round(
-        self, going: Mapping[int, MoveFollower], waiting: Iterable[DrainMove], now: float
-    ) -> dict[str, MoveSlots]:
-        """Return, by source, the slots that may be in use when the HA manager starts what is requested now."""
-        sources = {entry.move.source for entry in waiting if entry.move.ha}
-        if not sources:
-            return {}
-        self._read_rounds(now)
-        others = [entry.move for entry in waiting if not entry.move.ha]
-        # Moves to replicas come first, so they will have taken slots by then.
-        first = [MoveRoute(move.source, move.target, ha=False) for move in others if move.replica]
-        found = {}
-        for source in sources:
-            if any(move.source == source for move in others) and self.rounds.seconds_to_next_round(now) > SHORTLY:
-                continue
-            found[source] = self._slots_used_by(going.values(), first)
-        return found
-
-    def _slots_used_by(self, going: Iterable[MoveFollower], more: Iterable[MoveRoute] = ()) -> MoveSlots:
-        """Return the slots with these moves in them, and with a short HA queue until moves are known to work."""
         options = self.view.cached_state().options
         workers = options.max_workers if options is not None else HA_WORKERS
-        moves = (MoveRoute(item.moving.source, item.moving.target, item.moving.ha) for item in going)
+        holding = (item.moving for item in going if not item.landed or item.holds_guest_off)
+        moves = [MoveRoute(moving.source, moving.target, moving.ha) for moving in holding]
         queue = QUEUE if self._moves_work or self.joins_maintenance() else 1
-        return MoveSlots(self.limits, max(1, workers), [*moves, *more], queue=queue)
+        return MoveSlots(self.limits, max(1, workers), moves, queue=queue)
 
     @property
     def _moves_work(self) -> bool:
@@ -244,18 +199,3 @@ class MoveQueue:
         if any(entry.harm for entry in risky):
             return False
         return not risky or any(entry.arrived for entry in risky)
-
-    def _read_rounds(self, now: float) -> None:
-        """Update the known times of the HA rounds, at most twice a minute."""
-        if self.read_at is not None and now - self.read_at < LOOK:
-            return
-        self.read_at = now
-        try:
-            status = read.ha_manager(self.session, fresh=SHORTLY)
-        except ApiError as error:
-            log_ignored(error)
-            # Without the times of its rounds, the HA manager is asked at any time.
-            return
-        time = self.view.cluster_time(status.master or self.state.node)
-        if time is not None:
-            self.rounds.update_from_status(status, time, now)

@@ -120,7 +120,7 @@ class StepMoves:
     _notices: dict[int, WaitNotice] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
-        self.queue = MoveQueue(self.session, state=self.state, view=self.view, limits=self.limits, order=self.order)
+        self.queue = MoveQueue(state=self.state, view=self.view, limits=self.limits, order=self.order)
         self.group = WorkGroup(self.session.clock)
         self.casualties = Casualties(self.state, self.view, accepts_deaths=LIVE_MOVES_KILL in self.request.accept)
         self.trial = QemuTrial(self.state, self.view, self.tried_qemu)
