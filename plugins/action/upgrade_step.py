@@ -123,7 +123,10 @@ class ActionModule(InventoryAction):
             return found | result | {"began": series.began}
 
     def _require_one_leader(self, entries: Mapping[str, RoleEntry], play: PlayNodes) -> None:
-        """:raises Invalid: several hosts could run the upgrade of this cluster side by side."""
+        """Refuse a play in which hosts do not take turns.
+
+        :raises Invalid: several hosts could run the upgrade of this cluster side by side.
+        """
         cluster = self._registered("cluster").get("ca_fingerprint")
         leaders = {entry.leader for entry in entries.values() if entry.cluster == cluster}
         leaders.add(self._vars["inventory_hostname"])
@@ -150,7 +153,10 @@ class ActionModule(InventoryAction):
         return files
 
     def _require_no_failure(self, call: Call) -> None:
-        """:raises Blocked: a step has failed, and a loop or ``ignore_errors`` goes on to one that disrupts a node."""
+        """Refuse to go on after a failure.
+
+        :raises Blocked: a step has failed, and a loop or ``ignore_errors`` goes on to one that disrupts a node.
+        """
         step, hook = call.params["step"], call.params["hook"]
         if step in _DISRUPTIVE_STEPS or (step == "allow_hook" and hook != "after_drain"):
             with self._series() as series:

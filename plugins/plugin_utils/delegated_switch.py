@@ -30,7 +30,10 @@ Result = dict[str, Any]
 
 @dataclass(frozen=True, slots=True)
 class DelegatedSwitch:
-    """:ivar on_host: runs the module ``drain`` on the task's host, and returns its result."""
+    """Switches maintenance mode from the controller, for a host that cannot.
+
+    :ivar on_host: runs the module ``drain`` on the task's host, and returns its result.
+    """
 
     mode: ModeOptions
     on_host: Callable[[ModeOptions | None], Result]

@@ -34,7 +34,10 @@ _ADVICE = re.compile(
 
 @dataclass(frozen=True, slots=True)
 class RoleAdvice:
-    """:ivar variables: the specification of each variable of the role."""
+    """Rewords advice so that it names the variables of a role.
+
+    :ivar variables: the specification of each variable of the role.
+    """
 
     role: str
     variables: Mapping[str, Mapping[str, Any]]

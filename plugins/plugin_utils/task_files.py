@@ -65,7 +65,10 @@ def _find_in(folders: Iterable[Path], name: str) -> str | None:
 
 
 def _require_not_hidden(action: Action, role: str, hook: str, name: str) -> None:
-    """:raises Invalid: the hook includes a file of the user, and Ansible would run the role's file of that name."""
+    """Refuse a hook that would not run the user's own files.
+
+    :raises Invalid: the hook includes a file of the user, and Ansible would run the role's file of that name.
+    """
     if os.path.isabs(name) or not _find_in([ROLES / role], name):
         return
     if own := _find_in([Path(hook).parent, *_folders_of_user(action)], name):

@@ -189,7 +189,10 @@ class WayBack:
         return objections_to_returns(state, work.subject, guests, policy)
 
     def _require_fit_for_balancer(self, state: ClusterState) -> None:
-        """:raises Blocked: HA's balancer may send a guest to the node that cannot start there."""
+        """Keep the node in maintenance mode unless the balancer can use it safely.
+
+        :raises Blocked: HA's balancer may send a guest to the node that cannot start there.
+        """
         is_on = state.options is not None and state.options.auto_rebalance
         if not is_on and not loans_of_kind(self.work.record, BALANCER_OFF):
             return
