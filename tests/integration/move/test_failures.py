@@ -133,9 +133,9 @@ FAILING: dict[str, dict[str, Any]] = {
         "words": ["no luck today", "is on pve1 and runs"],
         "same_in_check_mode": False,
     },
-    "an HA rule that brings the guest back": {
+    "an accepted HA rule that brings the guest back": {
         "ha": {"rules": {"home": {"type": "node-affinity", "resources": ["vm:110"], "nodes": ["pve1"]}}},
-        "move": {"guest": 110, "target": "pve2"},
+        "move": {"guest": 110, "target": "pve2", "accept": ["ha-preferred-node"]},
         "kind": "task_failed",
         "words": ["migrated it back to pve1", "HA rule home", "is on pve1 and runs"],
         "same_in_check_mode": False,
