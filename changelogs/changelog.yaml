@@ -2020,7 +2020,10 @@ releases:
       - drain, drain_node - a return warns of guests that stay away because HA or
         a user has taken them off the node.
       - drain, migrate, rolling_upgrade - a migration that was requested from HA could
-        overlap with another one, against ``parallel``.
+        overlap with another one, against ``parallel``. Guests that HA takes along
+        were not counted.
+      - drain, rolling_upgrade - a lower ``parallel``, ``parallel_target`` or ``parallel_cluster``
+        holds when you resume, or run a saved plan.
       - drain_node - a limit that HA does not obey no longer refuses the return of
         a token without the feature ``ha``. Nor does a guest that HA's balancer cannot
         send to the node.

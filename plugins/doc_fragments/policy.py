@@ -14,7 +14,9 @@ options:
   parallel:
     description:
       - Maximum number of simultaneous migrations; V(0) means no limit. Drains and upgrades count them for each node
-        that is drained.
+        that guests leave. Guests return from several nodes, so also set O(parallel_target) to limit a return.
+      - Guests with positive HA resource affinity migrate together. A group that exceeds a limit migrates alone.
+      - A resumed drain and a saved plan keep their limits, unless you give lower ones that are not the defaults.
     type: int
     default: 4
   parallel_target:

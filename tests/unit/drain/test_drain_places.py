@@ -43,3 +43,16 @@ def test_all_nodes_together() -> None:
     assert places([PLAIN, from_c], cluster=3).has(*HA)
     assert not places([PLAIN, HA, from_c], cluster=3).has(*HA)
     assert places([PLAIN, from_c, from_c], cluster=3).has(*from_c), "its workers are busy anyway"
+
+
+def test_partners_need_a_place_each_or_go_alone() -> None:
+    assert places([PLAIN], workers=4).has(*HA, partners=1)
+    assert not places([PLAIN], workers=4).has(*HA, partners=2)
+    assert places([("c", "d", False)], workers=4).has(*HA, partners=3)
+    assert not places([("c", "b", False)], workers=4, target=2).has(*HA, partners=1)
+
+
+def test_a_later_run_only_lowers_the_limits_of_a_plan() -> None:
+    assert ParallelLimits(8, 0, 6).lowered_to(ParallelLimits()) == ParallelLimits(8, 0, 6)
+    assert ParallelLimits(8, 0, 6).lowered_to(ParallelLimits(1, 2, 3)) == ParallelLimits(1, 2, 3)
+    assert ParallelLimits(1, 2, 3).lowered_to(ParallelLimits(8, 0, 6)) == ParallelLimits(1, 2, 3)

@@ -74,13 +74,16 @@ class DrainStep:
         if state.plan is not None and state.nodes:
             view.planned_at = state.plan.made_at or 0
             view.planned_nodes = () if work.borrowed else state.plan.nodes
+        limits = request.policy.limits
+        if state.plan is not None:
+            limits = state.plan.limits.lowered_to(limits)
         self.moves = StepMoves(
             session=self.session,
             lease=self.lease,
             state=state,
             view=view,
             other_runs=other_runs,
-            limits=state.plan.limits if state.plan is not None else request.policy.limits,
+            limits=limits,
             request=request.move,
             order=request.order,
             report=report,

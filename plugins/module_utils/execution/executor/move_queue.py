@@ -15,7 +15,7 @@ from typing import NamedTuple
 from ...common.grouped import group_by_key
 from ...model.moves.move import Mode
 from ...planning.placement.plan import ParallelLimits
-from ...planning.placement.progress import DrainMove
+from ...planning.placement.progress import ALONG, DONE, MOVING, DrainMove
 from ..move.follow import MoveFollower
 from .second_attempts import SecondAttempts
 from .state import RunState
@@ -64,18 +64,22 @@ class MoveSlots:
     moves: Sequence[MoveRoute]
     queue: int = QUEUE
 
-    def has(self, source: str, target: str, ha: bool) -> bool:
-        """Return whether one more move from ``source`` to ``target`` would keep the limits."""
+    def has(self, source: str, target: str, ha: bool, partners: int = 0) -> bool:
+        """Return whether one more move from ``source`` to ``target`` would keep the limits.
+
+        :param partners: how many guests HA takes along. A group that is larger than a limit goes alone.
+        """
         if ha:
             requested = [move for move in self.moves if move.ha and move.source == source]
             if len(requested) >= self.queue * self.workers:
                 return False
-        moves = [*self.moves, MoveRoute(source, target, ha)]
-        return (
-            self._within_limit(self.limits.source, [move for move in moves if move.source == source])
-            and self._within_limit(self.limits.target, [move for move in moves if move.target == target])
-            and self._within_limit(self.limits.cluster, moves)
+        group = [MoveRoute(source, target, ha)] * (1 + partners)
+        shared = (
+            (self.limits.source, [move for move in self.moves if move.source == source]),
+            (self.limits.target, [move for move in self.moves if move.target == target]),
+            (self.limits.cluster, self.moves),
         )
+        return all(self._within_limit(limit, [*others, *group]) for limit, others in shared if others)
 
     def _within_limit(self, limit: int, moves: Sequence[MoveRoute]) -> bool:
         """Whether no more of these moves go at once than the limit says."""
@@ -125,8 +129,9 @@ class MoveQueue:
         if not waiting:
             return None
         places = self._slots_used_by(going.values())
+        partners = Counter(entry.move.along for entry in self.state.entries.values() if entry.stage == ALONG)
         for entry in waiting:
-            if free := self._free_targets(entry, places, going):
+            if free := self._free_targets(entry, partners[entry.move.guest], places, going):
                 return entry, free
         return None
 
@@ -134,7 +139,7 @@ class MoveQueue:
         """Return the waiting moves, sorted by the order that the user has given, then by the plan.
 
         Moves to replicas copy little, and the HA manager takes its time. Where little is left to copy, others come
-        before them, so that the link is not idle.
+        before them, so that the link is not idle. A partner that is overdue comes first: it may still be migrating.
         """
         rank = {vmid: number for number, vmid in enumerate(self.order)}
         left = Counter[str]()
@@ -144,9 +149,10 @@ class MoveQueue:
                 left[move.source] += max(0, move.bytes - follower.progress.carried)
         enough = BUSY * self.state.plan.rate if self.state.plan is not None else 0.0
 
-        def place(entry: DrainMove) -> tuple[int, bool]:
+        def place(entry: DrainMove) -> tuple[bool, int, bool]:
             move = entry.move
-            return rank.get(move.guest, len(rank)), left[move.source] < enough and (move.replica or move.ha)
+            leaves_link_idle = left[move.source] < enough and (move.replica or move.ha)
+            return move.along is None, rank.get(move.guest, len(rank)), leaves_link_idle
 
         return sorted(self.state.waiting, key=place)
 
@@ -167,10 +173,12 @@ class MoveQueue:
                 return True
         return False
 
-    def _free_targets(self, entry: DrainMove, places: MoveSlots, going: Mapping[int, MoveFollower]) -> tuple[str, ...]:
+    def _free_targets(
+        self, entry: DrainMove, partners: int, places: MoveSlots, going: Mapping[int, MoveFollower]
+    ) -> tuple[str, ...]:
         """Return the targets that have a free slot now, best first; none unless the best one has."""
         wanted = self.targets(entry)
-        with_slot = (name for name in wanted if places.has(entry.move.source, name, entry.move.ha))
+        with_slot = (name for name in wanted if places.has(entry.move.source, name, entry.move.ha, partners))
         free = tuple(name for name in with_slot if not self._is_link_taken(entry, name, going))
         return free if free and free[0] == wanted[0] else ()
 
@@ -185,8 +193,16 @@ class MoveQueue:
         workers = options.max_workers if options is not None else HA_WORKERS
         holding = (item.moving for item in going if not item.landed or item.holds_guest_off)
         moves = [MoveRoute(moving.source, moving.target, moving.ha) for moving in holding]
+        moves += self._partners_on_their_way()
         queue = QUEUE if self._moves_work or self.joins_maintenance() else 1
         return MoveSlots(self.limits, max(1, workers), moves, queue=queue)
+
+    def _partners_on_their_way(self) -> list[MoveRoute]:
+        """Return the moves that HA has added to the requested ones, and that have not arrived yet."""
+        entries = self.state.entries.values()
+        sent = {entry.move.guest: entry.target for entry in entries if entry.asked and entry.stage in (MOVING, DONE)}
+        partners = (entry.move for entry in entries if entry.stage == ALONG)
+        return [MoveRoute(move.source, sent[move.along], ha=True) for move in partners if move.along in sent]
 
     @property
     def _moves_work(self) -> bool:

@@ -324,6 +324,24 @@ class ParallelLimits:
     target: int = 4
     cluster: int = 0
 
+    def lowered_to(self, given: ParallelLimits) -> ParallelLimits:
+        """Return these limits of a plan, but those of a later run where its user has set lower ones.
+
+        None is raised, because the plan was checked with its own.
+        """
+
+        def lower(planned: int, wanted: int, default: int) -> int:
+            if wanted in (0, default):
+                return planned
+            return min(planned or wanted, wanted)
+
+        usual = ParallelLimits()
+        return ParallelLimits(
+            source=lower(self.source, given.source, usual.source),
+            target=lower(self.target, given.target, usual.target),
+            cluster=lower(self.cluster, given.cluster, usual.cluster),
+        )
+
 
 @dataclass(frozen=True, slots=True)
 class Plan:
