@@ -7,7 +7,7 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import MobilityError
 from tests.helpers.by_token import succeeds
 from tests.helpers.client import Lab
-from tests.helpers.drain_case import drain
+from tests.helpers.drain_case import drain, session, where
 from tests.helpers.wire import scratch
 from tests.integration.witness.limits import most_at_once
 
@@ -42,7 +42,8 @@ def start(guests, *groups, **more):
 
 
 def migrations(lab):
-    return {int(task.id): task for task in lab.cluster.tasks.of_node("pve1") if task.type == "qmigrate"}
+    tasks = sorted(lab.cluster.tasks.of_node("pve1"), key=lambda task: task.starttime)
+    return {int(task.id): task for task in tasks if task.type == "qmigrate"}
 
 
 def at_once(lab, tasks=None):
@@ -76,6 +77,20 @@ def test_a_slow_partner_keeps_its_place(tmp_path, partner, later):
     assert result["empty"]
     assert tasks[101].endtime > tasks[100].endtime + later
     assert tasks[102].starttime >= int(tasks[101].endtime)
+
+
+@pytest.mark.main_path
+def test_partners_that_come_back_during_the_drain_leave_again(tmp_path):
+    lab = start({100: {}, 101: {}, 102: PLAIN | {"memory": "200G", "memory_used": "180G"}}, "vm:100,vm:101")
+    sent_back = []
+
+    def send_back(_number):
+        if 102 in migrations(lab) and not sent_back:
+            sent_back.append(lab.post("/cluster/ha/resources/vm:100/migrate", {"node": "pve1"}))
+
+    assert drain(lab, tmp_path / "journal", session(lab, send_back), parallel=1, order=[100], timeout=900)["empty"]
+    assert migrations(lab)[101].starttime > migrations(lab)[102].starttime
+    assert "pve1" not in where(lab).values()
 
 
 def test_a_resumed_drain_obeys_a_lower_limit(tmp_path):

@@ -198,8 +198,11 @@ class MoveQueue:
         return MoveSlots(self.limits, max(1, workers), moves, queue=queue)
 
     def _partners_on_their_way(self) -> list[MoveRoute]:
-        """Return the moves that HA has added to the requested ones, and that have not arrived yet."""
-        entries = self.state.entries.values()
+        """Return the moves that HA has added to the requested ones, and that have not arrived yet.
+
+        Only the latest move of a guest counts, or a group that has come back would wait for its own slots.
+        """
+        entries = {entry.move.guest: entry for entry in self.state.entries.values()}.values()
         sent = {entry.move.guest: entry.target for entry in entries if entry.asked and entry.stage in (MOVING, DONE)}
         partners = (entry.move for entry in entries if entry.stage == ALONG)
         return [MoveRoute(move.source, sent[move.along], ha=True) for move in partners if move.along in sent]
