@@ -55,7 +55,7 @@ from .keepalive import keep_alive
 from .reports import lists as list_report
 from .reports import maintenance as work_report
 from .reports import page
-from .role_advice import RoleAdvice, without_plan
+from .role_advice import RoleAdvice
 from .stats import published
 from .terminal.printer import Terminal, interruptible
 from .terminal.stream import print_line
@@ -167,8 +167,6 @@ class Action(ActionBase):
             result = bug_result(bug, Writes(mention_none=False))
         if self._warnings:
             result["warnings"] = [*result.get("warnings", ()), *self._warnings]
-        if self._role_advice is not None and not self._task.failed_when:
-            result = without_plan(result)
         result = self.with_commands(result)
         if self.playbook.parent == _PLAYBOOKS and not self._task.no_log:
             result |= published(self._vars["inventory_hostname"], self.name, result, check=self._task.check_mode)

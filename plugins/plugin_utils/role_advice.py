@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Fits messages and refusals to a role in the user's own play. There, ``pinned`` is ``drain_node_pinned``.
+"""Fits messages to a role in the user's own play. There, ``pinned`` is ``drain_node_pinned``.
 
 Checks and plans name the options of the modules, which are also the variables of the collection's playbooks.
 """
@@ -72,11 +72,3 @@ class RoleAdvice:
 def _with_place(match: re.Match[str], place: str) -> str:
     """Add where an option is set, unless the sentence has been reworded before."""
     return match[0] if match.string.startswith(place, match.end()) else match[0] + place
-
-
-def without_plan(result: dict[str, Any]) -> dict[str, Any]:
-    """Return a refusal without the plan that it has printed. Ansible would print it again, as one line of JSON."""
-    if not result.get("failed") or result.get("changed") or not result.get("failure"):
-        return result
-    failure = {key: value for key, value in result["failure"].items() if key not in ("plan", "diff")}
-    return result | {"failure": failure}

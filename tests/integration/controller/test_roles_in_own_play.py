@@ -155,7 +155,9 @@ def test_the_advice_of_a_refusal_works_as_printed(site, role):
     said = play(site, role, "--check")
     refusal = json.loads(re.search(r"FAILED! => (.*)", said.text)[1])
     assert refusal["failure"]["kind"] == "blocked"
-    assert "plan" not in refusal["failure"]
+    if role is DRAIN:
+        assert refusal["failure"]["plan"]["problems"]
+        assert "diff" in refusal["failure"]
     ok(play(site, role, "--check", "-e", re.search(r"\w*pinned=auto", refusal["msg"])[0]))
 
 
