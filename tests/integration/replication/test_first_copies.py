@@ -4,9 +4,13 @@
 
 import json
 import sys
+from dataclasses import replace
+from unittest import mock
 
 import pytest
 
+from ansible_collections.pve.mobility.plugins.module_utils.execution.replication import job as replication_job
+from ansible_collections.pve.mobility.plugins.module_utils.execution.replication.first_copies import read_unsynced
 from tests.helpers.by_token import succeeds, task
 from tests.helpers.client import Lab
 from tests.helpers.harness import play, running_lab
@@ -70,6 +74,48 @@ def test_a_loop_on_a_pool_with_room_neither_waits_nor_warns(stage):
     began = lab.now
     warnings = [text for vmid in VMIDS for text in replicate(lab, vmid, rate="10", shells=False)["warnings"]]
     assert lab.now - began < 60 and [text for text in warnings if "needed" in text] == []
+
+
+@pytest.mark.main_path
+@pytest.mark.parametrize("login", [{}, {"shells": False}], ids=str)
+@pytest.mark.parametrize("guest", [{}, {"type": "ct"}], ids=str)
+def test_the_size_of_a_thin_disk_with_snapshots_warns_and_makes_nobody_wait(stage, guest, login):
+    lab = stage("100G", snapshots=["old"], **guest)
+    began, warnings = lab.now, []
+    for vmid in VMIDS[:5]:
+        warnings += succeeds(lab, "replication_job", guest=str(vmid), target="pve2", rate="1", **login)["warnings"]
+        lab.advance(70)
+    assert lab.now - began < 5 * 70 + 60
+    # Only the shell shows what the snapshots of a VM hold.
+    assert ("(replica-space)" in " ".join(warnings)) == bool(guest or login)
+
+
+@pytest.mark.parametrize("login", [{}, {"shells": False}, {"features": ["replication"], "shells": False}], ids=str)
+@pytest.mark.parametrize("guest", [{}, {"type": "ct"}], ids=str)
+def test_a_loop_of_guests_with_snapshots_fills_no_pool_in_silence(stage, guest, login):
+    lab = stage("35G", snapshots=["old"], **guest)
+    for vmid in VMIDS[:4]:
+        last = replicate(lab, vmid, rate="10", **login)
+        lab.advance(70)
+    assert last.get("failed") or "(replica-space)" in " ".join(last["warnings"])
+
+
+@pytest.mark.main_path
+def test_the_wait_for_another_copy_counts_against_the_timeout(stage):
+    lab = stage("200G")
+    replicate(lab, 100, rate="1")
+    lab.advance(90)
+    began = lab.now
+    with mock.patch.object(replication_job, "decide_jobs", behind_first_copy(replication_job.decide_jobs)):
+        result = replicate(lab, 101, rate="1", timeout="10m", wait_for_sync=True, accept=["replica-space"])
+    assert result["failure"]["kind"] == "timeout" and 600 <= lab.now - began < 660
+
+
+def behind_first_copy(decide):
+    def decided(session, request):
+        return replace(decide(session, request), deciding=tuple(read_unsynced(session, ["pve1"])["pve1"]))
+
+    return decided
 
 
 def test_check_mode_refuses_what_a_running_copy_leaves_no_room_for(stage):

@@ -122,24 +122,29 @@ class _Reading:
         meanwhile = SpaceNeed.between(arrived, arrived, arrived)
         needs = {job: self._worst_need(job, pool, storages) for job in jobs}
 
-        def may_fill(*, on_any_layout: bool = False) -> bool:
-            new = (_need_on(self.found.state, guest, pool.node, storages) for guest in own)
-            total = SpaceNeed.total([meanwhile, *needs.values(), *new])
-            most = max(total.worst, total.lasting) if on_any_layout else total.lasting
-            return most > usable_bytes(pool.total, pool.avail, _FULL_PERCENT)
+        usable = usable_bytes(pool.total, pool.avail, _FULL_PERCENT)
+        data: dict[ReplicationJob, int] = {}
+
+        def new_need() -> SpaceNeed:
+            return meanwhile + SpaceNeed.total(_need_on(self.found.state, guest, pool.node, storages) for guest in own)
+
+        def may_fill() -> bool:
+            total = SpaceNeed.total([new_need(), *needs.values()])
+            return max(total.worst, total.lasting) > usable
 
         is_hidden = any(not self._volumes(job.source, storages, job.guest) for job in jobs)
-        if jobs and (is_hidden or may_fill(on_any_layout=True)):
+        if jobs and (is_hidden or may_fill()):
             # A policy runs once, and never waits.
             is_policy = len(own) > 1
             may_wait = not is_policy and self._measure_own(own[0])
             for count, job in enumerate(sorted(jobs, key=lambda job: -needs[job].most)):
-                if count >= MOST_MEASURED and not is_policy and not (may_wait and may_fill(on_any_layout=True)):
+                if count >= MOST_MEASURED and not is_policy and not (may_wait and may_fill()):
                     break
                 with ignoring(ApiError):
-                    needs[job] = self._measured_need(job, storages)
-            if may_wait and may_fill():
-                unsure = [job for job in jobs if needs[job].most and (job.running or not needs[job].least)]
+                    needs[job], data[job] = self._measured_need(job, storages)
+            # An upper bound, such as the size of a thin volume with snapshots, is only worth a warning.
+            if may_wait and new_need().least_lasting + sum(data.values()) > usable:
+                unsure = [job for job, size in data.items() if size > needs[job].least_lasting]
                 self.found.deciding += [job for job in unsure if not is_stalled(job)]
         for job in self.unread:
             if job.target == pool.node and not self._volumes(pool.node, storages, job.guest):
@@ -154,21 +159,21 @@ class _Reading:
             return _at_most(self.guests[job.guest].maxdisk)
         return _at_most(sum(zfs_space(volume, ZfsPlace(pool.layout)).lasting for volume in volumes))
 
-    def _measured_need(self, job: ReplicationJob, storages: Sequence[Storage]) -> SpaceNeed:
-        """Return what a copy still needs, by the configuration and the data of its guest."""
+    def _measured_need(self, job: ReplicationJob, storages: Sequence[Storage]) -> tuple[SpaceNeed, int]:
+        """Return what a copy still needs, and the bytes of its guest's data that were not seen to have arrived."""
         guest = self.guests[job.guest]
         config = self._with_usage(read.config(self.session, guest), guest.node)
         state = replace(self.found.state, guests=(guest,), guest_configs=(config,), replication_jobs=())
         need = _need_on(state, guest, job.target, storages)
         # A job also has no state after HA has recovered its guest, and then only sends the changes.
         if not job.running and not self._volumes(job.target, storages, job.guest):
-            return _at_most(need.lasting) if is_stalled(job) else need
+            return _at_most(need.lasting) if is_stalled(job) else need, need.least_lasting
         arrived = self._with_usage(replace(config, used={}), job.target).used
         rest = _at_most(need.lasting - sum(arrived.values()))
         is_read = bool(arrived) or (guest.type == "qemu" and job.target in read_zvols(self.session, [job.target]))
         if job.running and is_read:
-            return replace(rest, least=max(0, need.least - sum(arrived.values())))
-        return rest
+            rest = replace(rest, least=max(0, need.least - sum(arrived.values())))
+        return rest, max(0, need.least_lasting - sum(arrived.values()))
 
     def _measure_own(self, guest: Guest) -> bool:
         """Add the data of a guest to the snapshot, which lacks it if the guest fits alone. Return if it is known."""

@@ -63,6 +63,7 @@ def run(session: Session, request: ReplicationRequest, report: Report = SILENT, 
 
     :param check: whether this is check mode, in which nothing is written.
     """
+    deadline = session.clock.monotonic() + request.timeout if request.timeout else None
     resources = read_resources(session)
     draft = draft_jobs(session, resources, request)
     if draft.changes:
@@ -71,7 +72,7 @@ def run(session: Session, request: ReplicationRequest, report: Report = SILENT, 
             session = newer
             draft = draft_jobs(session, resources, request)
     discard = [draft.guest.vmid] if request.discard else []
-    with _checked_plan(session, resources, request, draft, report, check=check) as todo:
+    with _checked_plan(session, resources, request, draft, report, check=check, until=deadline) as todo:
         session.written.warnings += job_plan_warnings([todo])
         planned = plan_repairs(session, todo.to_repair, discard) if request.repair else []
         repairs = _apply_repairs(session, planned, report, check=check)
@@ -84,7 +85,6 @@ def run(session: Session, request: ReplicationRequest, report: Report = SILENT, 
             return _result(session, request, todo, replicas, changes, late, repairs)
         for loss in todo.losses:
             report.say(f"  Warning: {loss}", "yellow")
-        started = session.clock.monotonic()
         replicator = _write_due_changes(session, request, todo)
 
     def repair_after_failure(job: ReplicationJob) -> None:
@@ -95,7 +95,6 @@ def run(session: Session, request: ReplicationRequest, report: Report = SILENT, 
     if request.repair:
         replicator.repair = repair_after_failure
     has_waited = not replicator.over
-    deadline = started + request.timeout if request.timeout else None
     if not request.wait:
         replicator.poll()
     elif not poll_until_over(replicator, session.clock, deadline, report):
@@ -118,14 +117,14 @@ def _checked_plan(
     report: Report,
     *,
     check: bool,
+    until: float | None,
 ) -> Iterator[GuestPlan]:
     """Yield the checked plan. Tasks with first copies take turns from their check to their write."""
     if check or not draft.first_copies:
         todo = check_jobs(session, resources, request, draft)
-        yield todo if check else _replan_after_migration(session, request, todo)
+        yield todo if check else _replan_after_migration(session, request, todo, until)
         return
     claims = Claims(session.clock, draft.nodes)
-    until = session.clock.monotonic() + request.timeout if request.timeout else None
     may_wait = request.wait and HEADROOM.id not in request.accept
     while True:
         with claims.turn():
@@ -135,7 +134,7 @@ def _checked_plan(
                 yield todo
                 return
         if is_moving:
-            _replan_after_migration(session, request, todo)
+            _replan_after_migration(session, request, todo, until)
         else:
             may_wait = _await_first_copies(session, todo, until, report)
 
@@ -263,7 +262,9 @@ def _unknown_target_warnings(request: ReplicationRequest, todo: GuestPlan) -> li
     ]
 
 
-def _replan_after_migration(session: Session, request: ReplicationRequest, todo: GuestPlan) -> GuestPlan:
+def _replan_after_migration(
+    session: Session, request: ReplicationRequest, todo: GuestPlan, until: float | None
+) -> GuestPlan:
     """Wait until a migrating guest has arrived, and return a new plan.
 
     A migration to a replica reverses the job.
@@ -281,7 +282,6 @@ def _replan_after_migration(session: Session, request: ReplicationRequest, todo:
     if not must_wait(todo):
         return todo
     guest = todo.guest
-    until = session.clock.monotonic() + request.timeout if request.timeout else None
     arrived = wait(plan_if_arrived, session.clock, until, POLL, f"the migration of {guest.label} to end")
     if arrived is None:
         raise Locked(
