@@ -4,7 +4,8 @@
 
 import pytest
 
-from tests.helpers.by_token import sh, succeeds
+from ansible_collections.pve.mobility.plugins.module_utils.api.errors import PermissionDenied
+from tests.helpers.by_token import session_of, sh, succeeds
 from tests.helpers.ha_rules import PARTNERS, places, without_failback
 from tests.helpers.recovery_case import alive, bring_back, copies, kill, recover, vm
 
@@ -122,3 +123,12 @@ def test_the_run_fails_for_a_guest_whose_failback_ha_will_not_change():
     lab.advance(200)
     assert "vm:100 in the state error" in recover(lab)["msg"]
     assert without_failback(lab) == [101]
+
+
+@pytest.mark.main_path
+def test_a_hold_that_a_token_may_not_make_on_8_4_only_keeps_its_own_guest_off():
+    lab = kill(alive({100: vm(), 101: {"node": "pve1", "disk": "nas:1G"}}, node_defaults={"release": 8.4}))
+    with pytest.raises(PermissionDenied, match=r"Datastore\.Allocate"):
+        recover(lab, session=session_of(lab, ["recovery"]))
+    assert list(places(lab)) == [101] and lab.cluster.guest(100).node == "pve1"
+    assert recover(lab)["held"] == ["100-0"] and sorted(places(lab)) == [100, 101]

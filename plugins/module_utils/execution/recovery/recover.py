@@ -13,7 +13,7 @@ from dataclasses import replace
 from functools import partial
 
 from ...api import read
-from ...api.errors import Blocked, Conflict, Lost
+from ...api.errors import Blocked, Conflict, Lost, PermissionDenied
 from ...common.grouped import group_by_key
 from ...common.quantity import format_count, format_short_list, format_size, join_with_and
 from ...model.cluster.resources import Guest
@@ -199,12 +199,9 @@ def _rescue(
     _describe_misplaced(run, misplaced)
     planned = [rescue for rescue in rescues if rescue.state == "planned"]
     _record_planned_moves(run, planned, [item for item in items if item.guest.vmid not in movable], owed)
-    if node in run.state.offline:
-        holds.hold_jobs(run, [hold for rescue in rescues for hold in holds.holds_for(run, rescue)])
-        hold_for_ha(run, but=movable)
-        # The node may return while guests boot. What cannot be read now is tried again, and reported, at the end.
-        hold_for_others(run)
-        hold_ha_still(run)
+    refusal = _protect_old_data(run, rescues, movable) if node in run.state.offline else None
+    if refusal is not None:
+        planned = [rescue for rescue in planned if not holds.holds_for(run, rescue)]
     stuck = move_back_to_dead_node(
         run, [movable[rescue.guest.vmid] for rescue in planned if rescue.guest.vmid in movable], before
     )
@@ -214,9 +211,24 @@ def _rescue(
     if node in run.state.offline:
         _update_guest_locations(run, planned, with_jobs=bool(movable))
     give_back_to_ha(run)
+    if refusal is not None:
+        raise refusal
     # The command that restores a guest needs the node that has its configuration.
     staying = {vmid: one.item for vmid, one in movable.items()}
     return [replace(rescue, item=staying.get(rescue.guest.vmid, rescue.item)) for rescue in rescues]
+
+
+def _protect_old_data(run: Recovery, rescues: Sequence[Rescue], movable: Collection[int]) -> PermissionDenied | None:
+    """Hold the jobs and HA. Return the refusal of a hold, which cannot be foreseen before Proxmox VE 9."""
+    try:
+        holds.hold_jobs(run, [hold for rescue in rescues for hold in holds.holds_for(run, rescue)])
+        hold_for_ha(run, but=movable)
+        # The node may return while guests boot. What cannot be read now is tried again, and reported, at the end.
+        hold_for_others(run)
+    except PermissionDenied as refusal:
+        return refusal
+    hold_ha_still(run)
+    return None
 
 
 def _describe_misplaced(run: Recovery, misplaced: Sequence[Misplaced]) -> None:
