@@ -62,7 +62,9 @@ options:
       - The HA manager ignores it. So it blocks the migration of an HA-managed guest, and a drain leaves it out for one.
     type: raw
   mode:
-    description: With O(scope=move), how the guest would migrate. As in M(pve.mobility.migrate).
+    description:
+      - With O(scope=move), how the guest would migrate. As in M(pve.mobility.migrate).
+      - With V(offline), a guest that still runs is only a warning, so that you can check before you shut it down.
     type: str
     choices: [auto, online, restart, offline]
     default: auto

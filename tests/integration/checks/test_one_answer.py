@@ -83,12 +83,20 @@ def test_a_preferred_node_in_maintenance_mode_pulls_nothing_back():
     assert not any(result.get("failed") for result in all_three(lab, guest=200, target=other))
 
 
+@pytest.mark.main_path
+@pytest.mark.parametrize("guest", [100, 101, 200, [100, 101, 200]], ids=str)
+def test_preflight_of_an_offline_migration_only_warns_that_the_guest_still_runs(guest):
+    lab = stage({100: {**VM, "ha": True}, 101: {**VM, "disk": "local-zfs:2G"}, 200: {**VM, "type": "ct"}})
+    foretold, checked, done = all_three(lab, guest=guest, target="pve2", mode="offline")
+    assert not foretold.get("failed") and ids(foretold, "warn") == {"option-refused"}
+    assert checked["failed"] and done["failed"] and not migrations(lab)
+
+
 @pytest.mark.parametrize(
     ("options", "kind"),
     [
         ({"guest": 100, "target_storage": "shared"}, "unsupported"),
         ({"guest": 100, "with_local_disks": False}, "unsupported"),
-        ({"guest": 101, "mode": "offline"}, "invalid"),
         ({"guest": 101, "mode": "restart", "features": ["migrate"]}, "permission"),
     ],
 )

@@ -11,12 +11,12 @@ from ...api.errors import ApiError, Invalid, PermissionDenied
 from ...api.session import Session
 from ...checks.finding import Finding
 from ...checks.locks import check_guest_lock
-from ...checks.options import refused_option_finding
+from ...checks.options import refused_option_finding, still_running_finding
 from ...common.ignoring import ignoring
 from ...common.quantity import format_count, format_short_list, singular_or_plural
 from ...inputs.guests import select_guests, single_guests
 from ...model.cluster.resources import Guest, Resources
-from ...model.moves.move import MoveFacts
+from ...model.moves.move import Mode, MoveFacts
 from ...model.moves.predicted_precondition import predict_precondition
 from ...model.state import ClusterState
 from ...planning.placement.estimate import Rates, estimate_move, total
@@ -112,7 +112,9 @@ def _judge_guest(
     evidence = _evidence_of(selection.state, guest, session)
     if evidence.precondition.running != guest.running:
         guest = replace(guest, status="running" if evidence.precondition.running else "stopped")
-    refusal = selection.option_refusal(guest)
+    # The play may shut the guest down between this check and its migration.
+    is_to_be_shut_down = request.mode == Mode.OFFLINE.value and guest.running
+    refusal = selection.option_refusal(replace(guest, status="stopped") if is_to_be_shut_down else guest)
     wanted_mode = request.mode if selection.is_single or not isinstance(refusal, Invalid) else "auto"
     if selection.state.managed(guest):
         request = replace(request, storage_map={}, with_local_disks=True)
@@ -126,6 +128,8 @@ def _judge_guest(
             refusal = denied
     if refusal is not None:
         findings.append(refused_option_finding(guest, refusal))
+    if is_to_be_shut_down:
+        findings.append(still_running_finding(guest))
     return facts, findings
 
 
