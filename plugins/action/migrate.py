@@ -15,10 +15,11 @@ from ..plugin_utils.run_marks import read_note, write_note
 class ActionModule(ApiAction):
     """It only connects to nodes for checks that need a shell."""
 
+    _remembers_failed_logins = True
+
     def act(self) -> dict[str, Any]:
         """Run the module with what earlier items of this task have left off."""
-        # A task that is included in a loop keeps its place in its file. A task without a file has only its ID.
-        key = f"left off {self._task.get_path() or self._task._uuid} {self._api_hosts}"
+        key = f"left off {self._task_key}"
         if earlier := read_note(key).get("guests"):
             self._task.environment = [*(self._task.environment or ()), as_environment(earlier)]
         result = super().act()

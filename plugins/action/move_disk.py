@@ -10,3 +10,5 @@ from ..plugin_utils.actions import ApiAction
 
 class ActionModule(ApiAction):
     """It only connects to a node to see whether a disk that leaves a ZFS storage is encrypted."""
+
+    _remembers_failed_logins = True

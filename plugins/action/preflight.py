@@ -46,6 +46,8 @@ _NEEDS = {"move": ("guest", "target"), "drain": ("node",), "cluster": ()}
 class ActionModule(JudgingAction):
     """Judges, and shows what it found."""
 
+    _remembers_failed_logins = True
+
     def options(self) -> dict[str, Any]:
         options = super().options()
         # Ansible turns an empty text into a list with one.

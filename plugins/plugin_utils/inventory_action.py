@@ -8,7 +8,7 @@ from contextlib import closing
 from functools import cached_property
 from typing import Any
 
-from ..module_utils.api.errors import MobilityError, NotFound
+from ..module_utils.api.errors import MobilityError, NodeUnreachable, NotFound
 from ..module_utils.api.session import Session
 from ..module_utils.execution.node.host import Host
 from ..module_utils.inputs.guests import typed_guest_names
@@ -16,6 +16,7 @@ from ..module_utils.surface import Call, Work
 from .action import Action, ClusterAccess
 from .door.entry import enter
 from .inventory_shell import InventoryShell, left_out_warning
+from .run_marks import read_note, write_note
 
 
 class InventoryAction(Action):
@@ -23,6 +24,8 @@ class InventoryAction(Action):
 
     _shell: InventoryShell
     _session: Session | None = None
+    _remembers_failed_logins = False
+    """Whether later items of a loop do without a node that SSH has not reached. Not for work that reboots nodes."""
 
     def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
         with closing(InventoryShell(self)) as self._shell:
@@ -42,7 +45,7 @@ class InventoryAction(Action):
     def _host_or_warning(self, session: Session, node: str) -> Host:
         """Return the shell of a node. Checks go on without it, so a login that fails is reported here."""
         try:
-            return self._shell.host(session, node)
+            return self._host(session, node)
         except NotFound:
             raise
         except MobilityError as error:
@@ -50,3 +53,25 @@ class InventoryAction(Action):
             if warning not in self._warnings:
                 self.warn(warning)
             raise
+
+    def _host(self, session: Session, node: str) -> Host:
+        """Log in to a node, unless that has failed for this task before. Each attempt may cost the timeout of SSH."""
+        # A task with until may be waiting for just that node.
+        if not self._remembers_failed_logins or self._task.until or self._task.retries:
+            return self._shell.host(session, node)
+        key = f"failed login {self._task_key} {node}"
+        if why := read_note(key).get("why"):
+            raise NodeUnreachable(why)
+        try:
+            return self._shell.host(session, node)
+        except NotFound:
+            raise
+        except MobilityError as error:
+            write_note(key, {"why": error.message})
+            raise
+
+    @property
+    def _task_key(self) -> str:
+        """What all items of this task have in common, on this cluster."""
+        # A task that is included in a loop keeps its place in its file. A task without a file has only its ID.
+        return f"{self._task.get_path() or self._task._uuid} {self._api_hosts}"

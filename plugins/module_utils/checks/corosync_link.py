@@ -18,7 +18,7 @@ FLOODED = Kind("corosync-flooded", Severity.WARN)
 _SAFE_SHARE = 0.8
 """The share of the link that copies may take together."""
 _ADVISED_SHARE = 0.7
-_SLOWEST_USUAL_MBIT = 1000
+SLOWEST_USUAL_MBIT = 1000
 _MIB = 2**20
 
 
@@ -57,7 +57,7 @@ def check_long_copies(
     }
     copies = [copy for copy in copies if shared & {copy.source, copy.target}]
     mbit = known_link_mbit(state, thresholds)
-    link = (mbit or _SLOWEST_USUAL_MBIT) * 125_000
+    link = (mbit or SLOWEST_USUAL_MBIT) * 125_000
     of_cluster = state.options.bwlimit.get("migration", state.options.bwlimit.get("default", 0.0))
 
     def is_tame(copy: LongCopy) -> bool:

@@ -42,10 +42,12 @@ from ...model.state import ClusterState
 from ...model.verdicts.local_networks import local_nics
 from ...planning.placement.cost import Cost, cost_of_migration
 from ...planning.placement.estimate import Rates, estimate_move
+from ...planning.placement.flooding import may_copy_for_long
 from ..locate import find_guest, find_node, read_resources
 from ..selector import Selector
 from ..snapshot.collect import EVERYTHING, SnapshotParts
 from ..snapshot.evidence import gather_evidence
+from ..snapshot.link_speeds import with_link_speeds
 from ..volume_gate import with_other_volume_users
 from . import conntrack
 from .handle import MoveHandle
@@ -144,7 +146,7 @@ def snapshot_for_moves(
     :param timed: whether to read also what estimates need: earlier moves, and the speed of the links.
     """
     # With HA, a long copy can get nodes fenced, and only an estimate shows which copies are long.
-    timed = timed or any(item.hastate for item in seen.guests)
+    has_ha = any(item.hastate for item in seen.guests)
     moving = [item for item in seen.guests if item.vmid in vmids]
     chosen = list(moving)
     for node in (find_node(seen, name) for name in targets):
@@ -155,8 +157,8 @@ def snapshot_for_moves(
 
     def read_of(guests: Sequence[Guest]) -> ClusterState:
         selector = Selector(frozenset(item.vmid for item in guests))
-        parts = SnapshotParts(EVERYTHING | {"history"} if timed else EVERYTHING, selector, nodes=nodes)
-        found = gather_evidence(session, parts, seen, source=moving[0].node if timed and moving else None)
+        parts = SnapshotParts(EVERYTHING | {"history"} if timed or has_ha else EVERYTHING, selector, nodes=nodes)
+        found = gather_evidence(session, parts, seen, source=None)
         return replace(found, guests=with_least_memory(seen.guests, memory_by_vmid(found.guests)))
 
     state = read_of(chosen)
@@ -167,6 +169,8 @@ def snapshot_for_moves(
         in_full.update(targets)
     if in_full:
         state = read_of([*chosen, *(item for item in seen.guests if item.running and item.node in in_full)])
+    if moving and (timed or (has_ha and may_copy_for_long(state, moving))):
+        state = with_link_speeds(session, state, moving[0].node)
     return with_other_volume_users(session, state, moving)
 
 

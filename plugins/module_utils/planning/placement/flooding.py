@@ -6,8 +6,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
-from ...checks.corosync_link import LongCopy, check_long_copies
+from ...checks.corosync_link import SLOWEST_USUAL_MBIT, LongCopy, check_long_copies
 from ...checks.finding import Finding
+from ...model.cluster.resources import Guest
 from ...model.moves.move import MoveFacts
 from ...model.state import ClusterState
 from .estimate import Rates, estimate_move
@@ -18,6 +19,8 @@ from .plan import Move, Plan
 LONG_S = 60.0
 """Seconds of copying from which a move counts. HA fences a node that has lost corosync for about that long."""
 _MOST_LOOKED_AT = 100
+_SENT_ONCE = 0.8
+"""The least share of a short copy that is not memory which has changed meanwhile."""
 
 
 def flooding_findings(plan: Plan, moves: Iterable[Move], state: ClusterState, options: Options) -> list[Finding]:
@@ -44,6 +47,20 @@ def flooding_findings_of_move(move: MoveFacts, options: Options) -> list[Finding
     copies = [LongCopy(move.guest.label, move.guest.node, move.target.name, ha=move.managed)]
     found = check_long_copies(move.state, copies, at_once=1, bwlimit=options.bwlimit, thresholds=options.thresholds)
     return [item for item in found if item.id not in options.accept]
+
+
+def may_copy_for_long(state: ClusterState, guests: Iterable[Guest]) -> bool:
+    """Return whether the speed of the link can decide that the copy of one of these guests is long."""
+    shared = {storage.id for storage in state.storages if storage.shared}
+    for guest in guests:
+        config = state.config(guest.vmid)
+        disks = config.all_disks if config is not None else ()
+        size = sum(disk.size or 0 for disk in disks if disk.storage not in shared)
+        if guest.type == "qemu" and guest.running:
+            size += guest.memory_in_use
+        if size >= LONG_S * SLOWEST_USUAL_MBIT * 125_000 * _SENT_ONCE:
+            return True
+    return False
 
 
 def _most_beside(move: Move, moves: Sequence[Move]) -> int:
