@@ -9,7 +9,7 @@ from dataclasses import replace
 
 from ..common.propstring import natural_sort_key
 from ..model.cluster.resources import Guest
-from ..model.ha.ha_config import RESOURCES, HaRule, allowed_nodes, bundles
+from ..model.ha.ha_config import HaRule, allowed_nodes, bundles, rivals_of
 from ..model.ha.manager import MOVING, HaStatus, Service
 from ..model.moves.move import MoveFacts
 from ..model.moves.predicted_precondition import enforces_node_affinity, nodes_barred_by_affinity
@@ -313,16 +313,18 @@ def _failback_nodes(move: MoveFacts, rule: HaRule) -> list[str]:
     preferred = allowed_nodes([rule], online, failback=True)
     if move.target.name in preferred or move.target.name not in online:
         return []
-    return sorted(preferred - {rival.node for rival in _rivals(move)}, key=natural_sort_key)
+    taken = {rival.node for rival in _rivals(move) if _holds_its_node(move.ha, rival)}
+    return sorted(preferred - taken, key=natural_sort_key)
+
+
+def _holds_its_node(ha: HaStatus, rival: Guest) -> bool:
+    """Return whether a rival keeps failback away from its node. One that HA has as stopped does not."""
+    service = ha.services.get(rival.sid)
+    return service is not None and service.state not in ("stopped", "request_start")
 
 
 def _rivals(move: MoveFacts) -> Iterator[Guest]:
-    """Yield the guests that a negative resource affinity separates from the guest, and their partners."""
-    for rule in move.rules:
-        if rule.type != RESOURCES or not rule.active or rule.positive:
-            continue
-        together = bundles(move.state.ha_rules)
-        for sid in rule.sids:
-            if sid != move.guest.sid:
-                others = filter(None, map(move.state.guest_of, sorted(together.get(sid, [sid]))))
-                yield from filter(move.state.managed, others)
+    """Yield the HA-managed guests that a negative resource affinity separates from the guest and its partners."""
+    rules = move.state.ha_rules
+    guests = map(move.state.guest_of, sorted(rivals_of(move.guest.sid, rules, bundles(rules))))
+    yield from filter(move.state.managed, filter(None, guests))

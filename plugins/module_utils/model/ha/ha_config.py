@@ -144,6 +144,19 @@ def bundles(rules: Iterable[HaRule]) -> dict[str, frozenset[str]]:
     return found
 
 
+def rivals_of(sid: str, rules: Iterable[HaRule], together: Mapping[str, frozenset[str]]) -> frozenset[str]:
+    """Return the resources that HA keeps apart from this one. A negative rule also holds for its members' partners.
+
+    :param together: the result of :func:`bundles`.
+    """
+    own = together.get(sid, frozenset([sid]))
+    rivals: set[str] = set()
+    for rule in rules:
+        if rule.active and rule.type == RESOURCES and not rule.positive and not own.isdisjoint(rule.sids):
+            rivals.update(*(together.get(member, [member]) for member in rule.sids))
+    return frozenset(rivals - own)
+
+
 def applied_rules(rules: Collection[HaRule]) -> Iterator[tuple[str, HaRule]]:
     """Yield each resource with each of its rules. Partners inherit a node affinity rule, which the API omits."""
     together = bundles(rules)

@@ -11,7 +11,7 @@ from functools import cached_property
 from ...common.errors import Invalid
 from ...common.grouped import group_by_key
 from ...model.cluster.resources import Guest, Resources
-from ...model.ha.ha_config import RESOURCES, HaResource, HaRule, allowed_nodes, applied_rules, bundles, fails_back
+from ...model.ha.ha_config import HaResource, HaRule, allowed_nodes, applied_rules, bundles, fails_back, rivals_of
 from ...model.ha.maintenance import Maintenance
 from ...model.records import recovery
 from ...model.records.record import WorkRecord, cordoned_nodes
@@ -110,10 +110,9 @@ class Surroundings:
 
     def _nodes_of_rivals(self, guest: Guest) -> set[str]:
         """Return the other nodes on which a guest runs that has to stay apart from this one, or from its partners."""
-        bundle = self.bundle_of(guest.sid)
-        rules = [rule for sid in bundle for rule in self._rules.get(sid, ()) if rule.active and rule.type == RESOURCES]
-        sids = {sid for rule in rules if not rule.positive for sid in rule.sids} - bundle
-        return {rival.node for rival in map(self.guest, sids) if rival and rival.running} - {guest.node}
+        rules = (rule for sid in self.bundle_of(guest.sid) for rule in self._rules.get(sid, ()))
+        rivals = filter(None, map(self.guest, rivals_of(guest.sid, rules, self._bundles)))
+        return {rival.node for rival in rivals if rival.running and rival.managed} - {guest.node}
 
     def failback_targets(self, guest: Guest) -> frozenset[str]:
         """Return the nodes to which failback would take a running guest; none if it would stay."""
