@@ -14,7 +14,10 @@ description:
   - In maintenance mode, the HA manager migrates running services off the node and starts no others there.
   - Proxmox VE only accepts the request. This module waits until no active service is left on the node.
   - When the node leaves maintenance mode, the services that it migrated away come back, and the module waits for them.
-    Guests that were migrated by L(pve.mobility.drain,pve.mobility.drain) stay where they are.
+    Guests that were migrated by L(pve.mobility.drain,pve.mobility.drain) stay where they are, unless an HA rule
+    prefers the node.
+  - O(state=inactive) first turns on what the drain of the node has turned off in HA, such as C(failback). A setting
+    stays off, with a warning, if HA would then harm a guest, or overwrite data that a recovery keeps.
   - It follows each of these migrations. If a migration fails three times with the same cause, or two VMs crash after
     their live migrations, the task fails with the cause. It then takes its own switch back, because only that ends the
     attempts of the HA manager, which keep a container off.
@@ -28,6 +31,7 @@ notes:
   - If no guest is HA-managed, nothing is changed.
   - "Privileges: C(Sys.Audit) and C(Sys.Modify) on C(/)."
   - To follow the migrations, it needs C(VM.Audit) on the guests and C(Sys.Audit) on the nodes.
+  - To turn settings on again, it needs the privileges of the drain that has turned them off.
 extends_documentation_fragment:
   - pve.mobility.api
   - pve.mobility.attributes
@@ -148,6 +152,7 @@ from typing import Any
 
 from ..module_utils.argument_spec import spec
 from ..module_utils.common.errors import Invalid
+from ..module_utils.execution.drain.mode_end import end_mode
 from ..module_utils.execution.executor.maintenance import MaintenanceRequest
 from ..module_utils.execution.executor.maintenance import run as switch
 from ..module_utils.execution.node.host import Host
@@ -169,6 +174,8 @@ def work(call: Call, host: Host | None = None) -> dict[str, Any]:
     request = MaintenanceRequest(
         node, active=params["state"] == "active", wait=params["wait"], timeout=params["timeout"]
     )
+    if not request.active:
+        return end_mode(call.session, request, host, call.report, check=call.check)
     return switch(call.session, request, host, call.check, call.report)
 
 

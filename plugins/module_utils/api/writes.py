@@ -18,7 +18,7 @@ class Writes:
     :ivar made: whether a write was accepted, or may have been.
     :ivar mention_none: whether the message of a refusal is to say that nothing was changed.
     :ivar off: the guests that stay shut down if the task ends now, by the title of their record.
-    :ivar warnings: the warnings about what the task writes. Its result has them even if it fails.
+    :ivar warnings: the warnings about what the task writes. Its result has them, whether or not it fails.
     """
 
     made: bool = False

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from ..common.propstring import natural_sort_key
 from ..common.quantity import format_count
 from ..model.records.recovery import dead_node_remedy
+from ..model.state import ClusterState
 from .finding import Finding, Kind, Severity
 from .scope import Scope
 
@@ -45,6 +46,16 @@ def check_quorum(scope: Scope) -> Iterator[Finding]:
             node=name,
             guests=guests,
         )
+
+
+def paused_balancer_findings(state: ClusterState, until: str) -> list[Finding]:
+    """Return what work says about a balancer that it turns off itself, instead of advising that."""
+    settings = state.options
+    if settings is None or not settings.auto_rebalance:
+        return []
+    message = f"HA's balancer is turned off for the whole cluster {until}"
+    remedy = "nothing to do: the work turns it on again"
+    return [REBALANCE.found(message, remedy, scheduler=settings.crs, resources=len(state.ha_resources))]
 
 
 def check_ha_options(scope: Scope) -> Iterator[Finding]:

@@ -42,6 +42,7 @@ from ..node.cordon import FRESH_S
 from ..power.noted import find_left_off, record_left_off
 from ..power.recorded import guest_row, start_left_off, start_stopped
 from ..rights import hidden_guests_path
+from .borrowed import describe_borrowed
 from .earlier_moves import EarlierMoves, await_earlier_moves
 from .prepare import PreparedDrain, prepare_drain, resolve_guests
 from .record import UNPROVEN, DrainRecord, OpenMoves, open_moves
@@ -70,6 +71,8 @@ def run(
         if not work.borrowed and work.record.step != RESTORED:
             request.safeguards.require(work.record.safeguards, work.record.title)
         result = DrainRun(work, request, work.path, report=report).run(check)
+        if not work.borrowed and not request.switches_mode:
+            result["warnings"] += describe_borrowed(work.subject, work.ha_loans)
     return {"findings": [], "lost": [], **result, "excluded": sorted(request.policy.exclude)}
 
 
@@ -483,7 +486,7 @@ class DrainRun:
         if verdict.failure and verdict.empty is False:
             return PARTLY_DRAINED
         # A direct caller may end its maintenance with node_maintenance alone, which leaves the record.
-        if self.request.mode and self.request.maintenance and not self.view.cached_state().ha_resources:
+        if self.request.switches_mode and not self.view.cached_state().ha_resources:
             return CLOSED
         return "drained"
 

@@ -10,6 +10,7 @@ from typing import Any
 
 from ...api.errors import Blocked, Invalid
 from ...api.session import Session
+from ...checks.cluster import REBALANCE, paused_balancer_findings
 from ...checks.finding import Finding, Severity
 from ...checks.planned import plan_warnings
 from ...checks.restarts import HA_LIMIT, PENDING
@@ -107,6 +108,9 @@ def prepare_drain(work: DrainRecord, request: DrainRequest, report: Report) -> P
         findings = _planned_findings(state, request, plan.moves_of(step))
         findings += _require_safe_shutdowns(state, request, plan, step)
         findings += plan_findings(plan, plan.moves_of(step), state, request.policy)
+    if request.switches_mode and any(move.steered for move in plan.moves_of(step)):
+        findings = [item for item in findings if item.id != REBALANCE.id]
+        findings += paused_balancer_findings(state, "while the guests leave, and while they return")
     if request.require_empty and not request.maintenance:
         plan = replace(plan, problems=(*plan.problems, *_failback_problems(state, plan.moves_of(step))))
     stopping = [stay.guest for stay in plan.stays_of(step.number, Fate.STOP)]
@@ -121,6 +125,8 @@ def prepare_drain(work: DrainRecord, request: DrainRequest, report: Report) -> P
             why = explain_refusal(plan, step.number, report, in_upgrade=work.borrowed)
         raise Blocked(why, **check_mode_result(plan, step, work.path))
     report.plan(plan.as_dict(), step.number)
+    if request.mode and request.mode.wanted is None and request.maintenance:
+        report.say(f"  {step.node} is in HA maintenance mode from the end of the drain until its return.")
     _refuse_if_targets_too_old(plan, step, state)
     require_pauses_within_limit(state, plan.moves_of(step), request.move.max_pause, request.move.accept)
     shown = list(plan_warnings(findings, going_home=not request.emptied))

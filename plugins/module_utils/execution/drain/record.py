@@ -9,9 +9,10 @@ from contextlib import ExitStack
 from dataclasses import dataclass, field, replace
 from itertools import starmap
 from pathlib import Path
+from types import TracebackType
 from typing import Any
 
-from ...api.errors import Conflict, Invalid, TaskFailed
+from ...api.errors import Conflict, Invalid, MobilityError, TaskFailed
 from ...api.session import Session
 from ...common.codec import Malformed, deserialize
 from ...common.ignoring import ignoring
@@ -32,6 +33,7 @@ from ...model.records.record import (
 from ...model.state import ClusterState
 from ...planning.loans.loan import Loan, loans_of_kind
 from ...planning.placement.plan import How, Move, Plan
+from ...work.owner import NotOwner
 from ...work.record import Lease, Records
 from ...work.report import Report
 from ...work.stores import state_folder
@@ -43,6 +45,7 @@ from ..loans.give_back import Returns, give_back, still_owed
 from ..loans.lender import Lender
 from ..locate import validated_name
 from ..plan_origin import is_for_cluster
+from .borrowed import describe_borrowed
 from .request import DrainRequest
 
 KIND = "drain"
@@ -116,6 +119,14 @@ class DrainRecord(ExitStack):
                 self.found, self._notes = reviewed.record, reviewed.notes
             flags = (flag.subject for flag in self.record.flags if flag.kind == UNPROVEN)
             self.proofs = replace(self.proofs, failing=frozenset(map(int, filter(str.isdecimal, flags))))
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> bool:
+        """Add to a failure what is still borrowed. Larger work names that itself."""
+        if isinstance(error, MobilityError) and not isinstance(error, NotOwner) and not self.borrowed:
+            error.message = " ".join([error.message, *describe_borrowed(self.subject, self.ha_loans)])
+        return bool(super().__exit__(kind, error, traceback))
 
     @property
     def record(self) -> WorkRecord:

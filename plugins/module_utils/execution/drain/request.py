@@ -131,6 +131,11 @@ class DrainRequest:
         return (node,) if node else ()
 
     @property
+    def switches_mode(self) -> bool:
+        """Whether the same task turns maintenance mode on after the drain."""
+        return self.mode is not None and self.maintenance
+
+    @property
     def binding_options(self) -> dict[str, str]:
         """The options with which an interrupted drain has to be resumed."""
         policy = self.policy

@@ -7,7 +7,7 @@ from __future__ import annotations
 from contextlib import closing
 from dataclasses import replace
 
-from ...api.errors import Blocked, MobilityError, PermissionDenied, TransientError, Unsupported
+from ...api.errors import MobilityError, TransientError
 from ...checks.pinned import STAYING_IS_SHORTER
 from ...common.codec import serialize
 from ...common.ignoring import ignoring
@@ -15,7 +15,6 @@ from ...common.propstring import natural_sort_key
 from ...common.quantity import format_count
 from ...model.records.record import planned_memory
 from ...planning.drain import plan_drain
-from ...planning.loans.loan import AUTO_REBALANCE
 from ...planning.placement.capacity import NO_MEMORY
 from ...planning.placement.plan import Fate, Move
 from ...planning.placement.progress import FAILED, MAINTENANCE
@@ -31,7 +30,7 @@ from ..executor.other_runs import OtherRuns
 from ..executor.state import RunState
 from ..executor.view import ClusterView
 from ..guest.discs import report_ejected, take_out
-from ..loans.balancer import pause_balancer
+from ..loans.balancer import pause_auto_rebalance
 from ..loans.failback import borrow_failback, failback_loans
 from ..loans.ha_rules import disable_rules
 from ..loans.lender import Lender
@@ -178,11 +177,9 @@ class DrainStep:
 
     def _pause_balancer(self) -> None:
         """Keep HA's balancer from bringing guests back until the role has turned maintenance mode on."""
-        options = self.view.cached_state().options
-        if self.request.mode and self.request.maintenance and options is not None and options.auto_rebalance:
-            # Without the pause, the drain migrates such a guest again.
-            with ignoring(Blocked, PermissionDenied, Unsupported):
-                pause_balancer(self.lender, [AUTO_REBALANCE])
+        # Without the pause, the drain migrates such a guest again.
+        if self.request.switches_mode and pause_auto_rebalance(self.lender):
+            self.moves.report.say(f"  HA's balancer is paused until {self.state.node} is in maintenance mode")
 
     def pause(self) -> float:
         return POLL if self.moves.over else self.moves.pause()

@@ -37,6 +37,7 @@ from ...work.engine import wait
 from ...work.report import Report
 from ..executor import maintenance
 from ..guest.debts import debts_for_departures
+from ..loans.balancer import is_auto_rebalancing, pause_auto_rebalance
 from ..loans.failback import borrow_failback, failback_loans, may_borrow_failback
 from ..loans.give_back import give_back
 from ..loans.lender import Lender
@@ -99,6 +100,8 @@ class WayBack:
         host = mode.shell(work.session, work.subject)
         foreseen = mode.foresee(work.session, wish, host)
         held = self._hold_objected() if foreseen["changed"] else set()
+        if held or loans_of_kind(work.record, FAILBACK_OFF):
+            self._pause_balancer()
         if self.check:
             self.switch, work.leaves_maintenance = foreseen, True
             for guest in self.returning:
@@ -154,6 +157,15 @@ class WayBack:
             return []
         state = self._read_state(managed)
         return [guest for guest in managed if not starts_in_maintenance(state, guest, self.request.policy.judge.accept)]
+
+    def _pause_balancer(self) -> None:
+        """Keep the balancer from taking the guests home that lack their failback. It reboots a container's partners."""
+        work = self.work
+        if self.check:
+            if is_auto_rebalancing(work.session):
+                self.report.say("  HA's balancer will be paused until the guests are back")
+        elif pause_auto_rebalance(Lender(work.records, work.require_lease, self.report)):
+            self.report.say("  HA's balancer is paused until the guests are back")
 
     def _await_node(self, mode: ModeOptions) -> None:
         """Wait for a node that reboots. It cannot be checked before."""

@@ -23,10 +23,11 @@ from ...work.report import Report
 from ..executor import maintenance
 from ..executor.safe_switch import require_safe_switch
 from ..guest.closing import take_closing_look
-from ..loans.give_back import Returns, give_back
+from ..loans.give_back import give_back
 from ..loans.lender import Lender
 from ..node.host import Host
 from . import drain
+from .borrowed import describe_borrowed
 from .maintenance_mode import with_switch
 from .prepare import resolve_guests
 from .record import DrainRecord
@@ -50,23 +51,23 @@ def leave_service(session: Session, request: DrainRequest, report: Report, *, ch
         running = {row["vmid"] for row in result["left"] if row.get("fate") != Fate.STOP.value}
         require_safe_switch(session, request.node, active=True, among=running.union(result["maintenance"]))
         return result | {"changed": result["changed"] or foreseen["changed"]}
-    if mode.is_delegated:
-        result["switch_due"] = {"active": True}
-    else:
-        result = turn_mode_on(session, wish, host, result, report)
-    returns = _resume_balancer(session, request, report)
-    result["changed"] |= bool(returns.given)
-    result["warnings"] += returns.sentences(with_commands=False)
+    with DrainRecord(session, request) as work:
+        if mode.is_delegated:
+            result["switch_due"] = {"active": True}
+        else:
+            result = turn_mode_on(session, wish, host, result, report)
+        result["changed"] |= _resume_balancer(work, report)
+        result["warnings"] += describe_borrowed(work.subject, work.ha_loans)
     return result
 
 
-def _resume_balancer(session: Session, request: DrainRequest, report: Report) -> Returns:
-    """End the pause of HA's balancer. After a failure, it lasts until the drain is resumed or undone."""
-    with DrainRecord(session, request) as work:
-        lender = Lender(work.records, work.require_lease, report)
-        returns = give_back(lender, loans_of_kind(work.record, BALANCER_OFF), tolerated=[BALANCER_OFF])
-        lender.forget(returns.settled)
-    return returns
+def _resume_balancer(work: DrainRecord, report: Report) -> bool:
+    """End the pause of HA's balancer, and return whether that has changed it."""
+    lender = Lender(work.records, work.require_lease, report)
+    returns = give_back(lender, loans_of_kind(work.record, BALANCER_OFF), is_ending=True, tolerated=[BALANCER_OFF])
+    lender.forget(returns.settled)
+    work.session.written.warnings += returns.sentences(with_commands=False)
+    return bool(returns.given)
 
 
 def turn_mode_on(

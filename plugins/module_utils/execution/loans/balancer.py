@@ -13,14 +13,15 @@ import re
 from collections.abc import Callable, Collection
 from functools import partial
 
-from ...api.errors import ApiError, MobilityError
+from ...api.errors import ApiError, Blocked, MobilityError, NodeUnreachable, PermissionDenied, Unsupported
 from ...api.read import datacenter_options
+from ...api.session import Session
 from ...common.ignoring import ignoring
 from ...common.propstring import parse_bool
 from ...model.cluster.datacenter import WantedOptions, current_options, format_property
 from ...model.records.record import BALANCER_OFF
 from ...model.software.release import parse_version
-from ...planning.loans.loan import BALANCER_KEYS, Loan
+from ...planning.loans.loan import AUTO_REBALANCE, BALANCER_KEYS, Loan
 from ..datacenter import cluster_options
 from ..datacenter.newest_node import newest_host
 from ..locate import read_resources
@@ -35,6 +36,27 @@ def pause_balancer(lender: Lender, wanted: Collection[str] = BALANCER_KEYS) -> l
         lender.record(Loan(BALANCER_OFF, key) for key in keys)
         write(crs | dict.fromkeys(keys, "0"))
     return keys
+
+
+def pause_auto_rebalance(lender: Lender) -> bool:
+    """Keep the balancer from crossing the migrations of work, and return whether it was turned off now.
+
+    Work that cannot turn it off goes on beside it, with a warning.
+    """
+    session = lender.session
+    if not is_auto_rebalancing(session):
+        return False
+    try:
+        return bool(pause_balancer(lender, [AUTO_REBALANCE]))
+    except (Blocked, NodeUnreachable, PermissionDenied, Unsupported) as error:
+        warning = f"HA's balancer could not be paused, and may migrate or restart guests: {error.message}"
+        session.written.warnings.append(warning)
+    return False
+
+
+def is_auto_rebalancing(session: Session) -> bool:
+    options = current_options(session.retry(partial(datacenter_options, session)))
+    return parse_bool(options.get("crs", {}).get(AUTO_REBALANCE))
 
 
 def resume_balancer(lender: Lender, keys: Collection[str]) -> None:

@@ -9,13 +9,10 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from ...api import read
-from ...api.errors import ApiError, Locked, MobilityError, NodeUnreachable, TaskFailed
+from ...api.errors import ApiError, Locked, MobilityError, TaskFailed
 from ...api.task_list import STOPS, guest_history
 from ...common.ignoring import ignoring
-from ...common.propstring import parse_bool
 from ...common.quantity import join_with_and, singular_or_plural
-from ...model.cluster.datacenter import current_options
 from ...model.cluster.resources import Guest
 from ...model.guests.start_command import start_command
 from ...model.ha.manager import MAY_START
@@ -23,7 +20,7 @@ from ...model.records.record import FROM_HA, MAINTENANCE_MODE, RecordedGuest
 from ...planning.loans.loan import AUTO_REBALANCE
 from ...planning.upgrade.onboot import started_by_boot
 from ..guest.changes import undo_changes
-from ..loans.balancer import pause_balancer
+from ..loans.balancer import pause_auto_rebalance, pause_balancer
 from ..loans.give_back import still_owed
 from ..loans.writes import set_guest_options
 from ..node import noout
@@ -59,11 +56,8 @@ def take_out_of_service(run: UpgradeRun, names: Sequence[str]) -> None:
 
 def hold_balancer_for_run(run: UpgradeRun, name: str) -> None:
     """Keep HA's balancer from taking the places that the plan needs. Without a shell, the upgrade goes on beside it."""
-    options = current_options(run.session.retry(partial(read.datacenter_options, run.session)))
-    if parse_bool(options.get("crs", {}).get(AUTO_REBALANCE)):
-        with ignoring(NodeUnreachable):
-            pause_balancer(loans.lender_of(run), [AUTO_REBALANCE])
-            run.say(name, f"is drained next, so {AUTO_REBALANCE} is off until the upgrade ends or pauses")
+    if pause_auto_rebalance(loans.lender_of(run)):
+        run.say(name, f"is drained next, so {AUTO_REBALANCE} is off until the upgrade ends or pauses")
 
 
 def pause_ha_balancer(run: UpgradeRun, name: str) -> None:

@@ -16,6 +16,7 @@ from ...model.cluster.condition import Condition
 from ...model.cluster.datacenter import format_property
 from ...model.cluster.resources import Guest
 from ...model.ha.ha_config import HaRule, allowed_nodes, fails_back
+from ...model.ha.manager import MAY_START
 from ...model.ha.timing import HA_ACTS_S
 from ...model.records.left_behind import failback_command
 from ...model.records.record import (
@@ -30,7 +31,7 @@ from ...model.records.record import (
 )
 from ...model.records.recovery import holding_recovery_node, recover_node_command
 from ..placement.relaxing import members_sharing_a_node
-from .loan import AUTO_REBALANCE, Loan
+from .loan import AUTO_REBALANCE, Loan, loans_of_kind
 from .surroundings import Surroundings
 
 WHOLE_CEPH = "cluster"
@@ -213,6 +214,14 @@ class Noout(LoanKind):
         return found
 
 
+def _away_without_failback(node: str, now: Surroundings) -> list[Guest]:
+    """Return the started guests whose failback the drain of a node has borrowed, and that it has yet to bring back."""
+    drains = (record for record in now.records if (record.kind, record.subject) == ("drain", node))
+    loans = (loan for record in drains for loan in loans_of_kind(record, FAILBACK_OFF))
+    started = (guest for _loan, guest in _guests_of(loans, now) if guest.hastate in MAY_START)
+    return [guest for guest in started if now.drained_from.get((node, guest.vmid), guest.node) != guest.node]
+
+
 class Balancer(LoanKind):
     def is_in_force(self, loan: Loan, now: Surroundings) -> bool:
         # An older API host does not show the key.
@@ -227,6 +236,8 @@ class Balancer(LoanKind):
             return _unproven(exposed[0])
         if (loan.work, loan.subject) == ("upgrade", AUTO_REBALANCE) and not now.is_ending:
             return Objection("it would cross the migrations of the upgrade", "the upgrade has ended")
+        if loan.work == "drain" and not now.is_ending and (away := _away_without_failback(loan.node, now)):
+            return Objection(f"it could migrate {away[0].label} back without any check", "that guest is back")
         return None
 
     def advice(self, loans: Sequence[Loan], now: Surroundings) -> dict[str, str]:

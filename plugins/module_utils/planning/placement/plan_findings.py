@@ -6,14 +6,18 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
+from ...checks.cluster import paused_balancer_findings
 from ...checks.finding import Finding
 from ...model.state import ClusterState
 from .flooding import flooding_findings
 from .ha_limits import ignored_limit_findings
-from .plan import Move, Plan
+from .plan import Move, Plan, StepKind
 from .policy import Policy
 
 
 def plan_findings(plan: Plan, moves: Collection[Move], state: ClusterState, policy: Policy) -> list[Finding]:
     """Return what only shows when these moves of a plan are seen together."""
-    return [*flooding_findings(plan, moves, state, policy.judge), *ignored_limit_findings(moves, state, policy)]
+    findings = [*flooding_findings(plan, moves, state, policy.judge), *ignored_limit_findings(moves, state, policy)]
+    if plan.kind == "upgrade" and any(step.kind is StepKind.UPGRADE for step in plan.steps):
+        findings += paused_balancer_findings(state, "from the first drain until the upgrade ends or pauses")
+    return findings

@@ -1,0 +1,28 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Names the settings of HA that a drain has turned off. It reads nothing, so it also works when the API has failed."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from ...common.grouped import group_by_key
+from ...common.quantity import format_short_list, join_with_and, singular_or_plural
+from ...model.records.record import BALANCER_OFF, FAILBACK_OFF, RULE_DISABLED
+from ...planning.loans.loan import Loan
+
+
+def describe_borrowed(node: str, loans: Sequence[Loan]) -> list[str]:
+    """Return a text on what stays off, and on what turns it on again; none if nothing is borrowed."""
+    subjects = group_by_key((loan.kind, loan.subject) for loan in loans)
+    settings = []
+    if sids := subjects.get(FAILBACK_OFF):
+        settings.append(f"the failback of {format_short_list(sids)}")
+    if rules := subjects.get(RULE_DISABLED):
+        settings.append(f"the HA {singular_or_plural(rules, 'rule', 'rules')} {format_short_list(rules)}")
+    if keys := subjects.get(BALANCER_OFF):
+        settings.append(f"HA's balancer ({format_short_list(keys)})")
+    if not settings:
+        return []
+    until = "until you end the drain with state=returned, or with the module node_maintenance"
+    return [f"The drain of {node} has turned off {join_with_and(settings)}. That lasts {until}."]

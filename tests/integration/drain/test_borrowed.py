@@ -1,0 +1,157 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A drain names what it borrows from HA, and each way to end it gives that back."""
+
+from unittest import mock
+
+import pytest
+
+from ansible_collections.pve.mobility.plugins.module_utils.execution.drain import restore, way_back
+from tests.helpers.by_token import session_of, sh, succeeds, task
+from tests.helpers.ha_rules import places, prefers, tasks, together, without_failback
+from tests.helpers.inprocess import Killed
+from tests.helpers.lab_host import LabHost
+from tests.helpers.recovery_case import bring_back, kill, recover
+from tests.helpers.wire import scratch
+from tests.integration.drain.role_case import (
+    BALANCED,
+    CONTAINER,
+    WITHOUT_HA,
+    assert_as_before,
+    drained,
+    is_balanced,
+    is_in_maintenance,
+    left_to_ha,
+    role,
+    start,
+    without_storage,
+)
+
+pytestmark = pytest.mark.main_path
+AUTO = {"pinned": "auto", "require_empty": True}
+
+
+@pytest.fixture(autouse=True)
+def _own_folder():
+    with scratch():
+        yield
+
+
+def pair_and_slow_starts():
+    """The balancer wants the pair on the empty node, while the return still starts the guests that stayed."""
+    guests = {110: {"memory": "8G"}, 210: CONTAINER | {"memory": "8G"}}
+    guests |= {vmid: {"node": f"pve{2 + vmid % 2}", "ha": False, "memory": "8G"} for vmid in range(120, 124)}
+    guests |= {vmid: {"ha": False, "usb0": "host=1234:5678", "startup": f"order={vmid},up=60"} for vmid in (130, 131)}
+    rules = {"home": prefers("vm:110"), "pair": together("vm:110,ct:210")}
+    return drained(guests, rules, datacenter=BALANCED)
+
+
+def end_mode(lab, **options):
+    return succeeds(lab, "node_maintenance", node="pve1", state="inactive", **options)
+
+
+@pytest.mark.parametrize("state", ["returned", "restored", "abandoned"])
+def test_the_balancer_reboots_no_vm_on_the_way_back(state):
+    lab = pair_and_slow_starts()
+    assert not role(lab, state).get("failed")
+    assert places(lab)[110] == places(lab)[210] == "pve1" and is_balanced(lab)
+    assert [item for item in tasks(lab, "qmshutdown", "qmstop") if item.id == "110"] == []
+
+
+def test_a_killed_return_is_finished_with_its_balancer():
+    lab = pair_and_slow_starts()
+    with mock.patch.object(restore, "_move_back", side_effect=Killed), pytest.raises(Killed):
+        role(lab, "returned")
+    lab.advance(600)
+    assert not is_balanced(lab) and places(lab)[110] != "pve1"
+    assert not role(lab, "returned").get("failed")
+    assert places(lab)[110] == "pve1" and is_balanced(lab) and without_failback(lab) == []
+
+
+def test_the_balancer_stays_off_and_is_named_while_an_excluded_guest_is_away():
+    lab = drained({100: {}, 101: {}}, datacenter=BALANCED)
+    warnings = role(lab, "returned", exclude=["101"])["warnings"]
+    assert not is_balanced(lab) and any("ha-auto-rebalance" in text for text in warnings)
+    role(lab, "returned")
+    assert is_balanced(lab)
+
+
+def test_a_return_without_borrowed_failback_leaves_the_balancer_alone():
+    lab = left_to_ha({100: {}})
+    lab.put("/cluster/options", {"crs": "ha=static,ha-auto-rebalance=1"})
+    with mock.patch.object(way_back, "pause_auto_rebalance") as pause:
+        assert not role(lab, "returned").get("failed")
+    assert not pause.called and places(lab) == {100: "pve1"}
+
+
+def advice_on_the_balancer(result):
+    (found,) = (item for item in result["findings"] if item["id"] == "ha-auto-rebalance")
+    return found["remedy"]
+
+
+def test_a_plan_only_advises_turning_off_a_balancer_that_the_drain_leaves_on():
+    lab = start({100: {}}, datacenter=BALANCED)
+    assert advice_on_the_balancer(role(lab, "drained", check=True, **AUTO)).startswith("nothing to do")
+    assert advice_on_the_balancer(role(lab, "drained", maintenance=False, check=True, **AUTO)).startswith("turn off")
+
+
+def test_a_drain_names_its_failback_and_a_failure_also_the_balancer():
+    lab = start({100: {}, 101: {"ha": False, "disk": "tank:200G"}}, datacenter=BALANCED)
+    failed = role(lab, "drained", timeout="40s", **AUTO)
+    assert not is_balanced(lab) and "failback of vm:100" in failed["msg"] and "ha-auto-rebalance" in failed["msg"]
+    (warning,) = role(lab, "drained", **AUTO)["warnings"]
+    assert is_balanced(lab) and "failback of vm:100" in warning and "ha-auto-rebalance" not in warning
+
+
+@pytest.mark.parametrize("release", [8.4, 9.3])
+def test_node_maintenance_brings_the_guests_home(release):
+    group = {"ha": {"master": "pve3", "groups": {"home": {"nodes": "pve1"}}}} if release < 9 else {}
+    guest = {"ha": {"group": "home"}} if group else {}
+    lab = start({100: guest, 200: CONTAINER | guest}, release=release, **group)
+    assert not role(lab, "drained", **AUTO).get("failed") and without_failback(lab) == [100, 200]
+    shell = {"of_action": {"host": LabHost(lab.cluster, "pve2")}}
+    assert end_mode(lab, check=True, **shell)["changed"] and without_failback(lab) == [100, 200]
+    result = end_mode(lab, **shell)
+    assert places(lab) == {100: "pve1", 200: "pve1"} and without_failback(lab) == []
+    assert sorted(move["vmid"] for move in result["moves"]) == [100, 200] and result["warnings"] == []
+    assert not end_mode(lab, **shell)["changed"]
+    assert not role(lab, "returned").get("failed")
+    assert_as_before(lab)
+
+
+def test_node_maintenance_gives_back_after_the_mode_was_ended_by_hand():
+    lab = drained({100: {}})
+    sh(lab, "pve2", "ha-manager crm-command node-maintenance disable pve1")
+    lab.advance(120)
+    assert end_mode(lab)["changed"]
+    lab.advance(120)
+    assert places(lab) == {100: "pve1"}
+
+
+def test_node_maintenance_sends_no_container_to_a_node_without_its_storage():
+    lab = drained({200: CONTAINER})
+    with without_storage("nas"):
+        lab.advance(60)
+        assert "storage nas is not active" in end_mode(lab)["warnings"][0]
+        assert without_failback(lab) == [200] and len(tasks(lab, "vzmigrate")) == 1
+
+
+def test_node_maintenance_with_a_weaker_token_ends_the_mode_and_names_the_failback():
+    lab = drained({100: {}})
+    warnings = end_mode(lab, features=WITHOUT_HA)["warnings"]
+    assert without_failback(lab) == [100] and any("failback" in text for text in warnings)
+    lab.advance(30)
+    assert not is_in_maintenance(lab)
+
+
+def test_node_maintenance_leaves_what_protects_the_data_of_a_recovery():
+    guests = {100: {"disk": "tank:1G", "replicate": ["pve2", "pve3"]}}
+    lab = drained(guests, {"home": prefers("vm:100", "pve1:3,pve2:2")})
+    assert places(lab) == {100: "pve2"}
+    kill(lab, "pve2", seconds=400)
+    session = session_of(lab)
+    recover(lab, node="pve2", powered_off=["pve2"], session=session, host=LabHost(lab.cluster, "pve3"))
+    bring_back(lab, "pve2")
+    task(lab, "node_maintenance", node="pve1", state="inactive")
+    lab.advance(300)
+    assert without_failback(lab) == [100] and places(lab) == {100: "pve3"}
