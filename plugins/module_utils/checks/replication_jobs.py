@@ -86,7 +86,7 @@ def check_replication_jobs(scope: Scope) -> Iterator[Finding]:
                 yield from check_drill_guests(guest, job, scope.state.guests_on(job.target))
                 yield from _check_job_interval(scope, guest, job)
                 yield from _check_job_can_run(scope, guest, job)
-                yield from _check_replica_usable_by_ha(scope, guest, job)
+                yield from check_replica_usable_by_ha(scope, guest, job)
                 yield from check_replica_gaps(scope.state, guest, job, scope.state.replication_jobs)
                 if replica.synced_at == 0 and not replica.blocking:
                     yield from _check_first_copy_space(scope.state, guest, job.target, {})
@@ -417,7 +417,7 @@ def _remedy_for_other_id(state: ClusterState, name: str, target: str) -> str | N
     return None
 
 
-def _check_replica_usable_by_ha(scope: Scope, guest: Guest, job: ReplicationJob) -> Iterator[Finding]:
+def check_replica_usable_by_ha(scope: Scope, guest: Guest, job: ReplicationJob) -> Iterator[Finding]:
     """Report a replica on a node where HA rules do not allow the guest."""
     resource = scope.state.ha_resource(guest.sid)
     if resource is None or resource.state == "ignored":

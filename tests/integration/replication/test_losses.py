@@ -2,10 +2,13 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """What a guest loses with a replica is reported before the write, and also if the task fails."""
 
+import re
 from unittest import mock
 
 import pytest
 
+from ansible_collections.pve.mobility.plugins.module_utils.api import read
+from ansible_collections.pve.mobility.plugins.module_utils.api.errors import PermissionDenied
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.printer import sentence
 from tests.helpers import drift_case
@@ -13,6 +16,7 @@ from tests.helpers.by_token import succeeds, task
 from tests.helpers.client import Lab
 from tests.helpers.wire import scratch
 
+OWN_NETWORK = {"datacenter": {"replication": "network=10.0.0.0/24"}}
 MOVED = {"guest": "100", "replicas": ["pve1", "pve3"]}
 
 
@@ -25,7 +29,9 @@ def _own_folder():
 def stage(allowed=("pve1", "pve2"), rule="pair", **job):
     guest = {"node": "pve1", "disk": "local-zfs:2G", "ha": True, "replicate": {"pve2": job}}
     rules = {rule: {"type": "node-affinity", "resources": ["vm:100"], "nodes": list(allowed), "strict": True}}
-    lab = Lab.from_dict({"nodes": ["pve1", "pve2", "pve3"], "guests": {100: guest}, "ha": {"rules": rules}})
+    lab = Lab.from_dict(
+        {"nodes": ["pve1", "pve2", "pve3"], "guests": {100: guest}, "ha": {"rules": rules}, **OWN_NETWORK}
+    )
     lab.advance(240)
     return lab
 
@@ -40,8 +46,8 @@ def stage(allowed=("pve1", "pve2"), rule="pair", **job):
     ],
 )
 def test_the_replica_that_ha_needs_goes_with_a_warning(module, options, finding, check):
-    (warning,) = succeeds(stage(), module, check=check, features=["replication"], **options)["warnings"]
-    assert f"({finding})" in warning
+    result = succeeds(stage(), module, check=check, features=["replication"], **options)
+    assert risks(result)[0] == finding
 
 
 def test_a_replica_that_ha_does_not_need_goes_without_one():
@@ -101,3 +107,52 @@ def test_the_plan_of_apply_has_the_warning_about_ha():
     wanted["replication_rules"][0]["replicas"] = ["pve1", "pve3"]
     result = drift_case.run(lab, "apply", wanted=wanted, allow=["removals"], check=True)
     assert "(ha-no-replica)" in str(result)
+
+
+def unreplicated(count=1, **more):
+    guests = {100 + number: {"node": "pve1", "disk": "local-zfs:2G", "ha": True} for number in range(count)}
+    lab = Lab.from_dict({"nodes": ["pve1", "pve2", "pve3"], "guests": guests, **more})
+    lab.advance(240)
+    return lab
+
+
+def risks(result):
+    return re.findall(r"\(((?:ha|replica)-[a-z-]+)\)", " ".join(result["warnings"]))
+
+
+@pytest.mark.main_path
+@pytest.mark.parametrize("check", [False, True])
+def test_a_first_replica_names_its_risks_once(check):
+    lab = unreplicated()
+    assert risks(succeeds(lab, "replication_job", check=check, **MOVED)) == ["ha-no-replica", "replica-no-rate"]
+    succeeds(lab, "replication_job", **MOVED)
+    assert succeeds(lab, "replication_job", **MOVED)["warnings"] == []
+
+
+@pytest.mark.main_path
+def test_a_replica_on_a_node_that_ha_may_not_use_is_named():
+    result = succeeds(stage(), "replication_job", guest="100", target="pve3", rate="50")
+    assert risks(result) == ["replica-unused"]
+
+
+@pytest.mark.main_path
+def test_a_risk_that_was_there_before_is_not_named():
+    lab = unreplicated(nodes=["pve1", "pve2", "pve3", "pve4"], **OWN_NETWORK)
+    assert risks(succeeds(lab, "replication_job", guest="100", target="pve2")) == ["ha-no-replica"]
+    assert risks(succeeds(lab, "replication_job", guest="100", target="pve3")) == []
+
+
+@pytest.mark.main_path
+def test_a_policy_and_apply_warn_once_for_many_guests():
+    rules = [{"replicas": ["pve1", "pve3"]}]
+    result = succeeds(unreplicated(5), "replication_policy", rules=rules, check=True)
+    assert risks(result) == ["ha-no-replica", "replica-no-rate"] and "101 vm101" in result["warnings"][0]
+    assert risks(succeeds(unreplicated(5), "replication_policy", rules=rules, ha="create")) == ["replica-no-rate"]
+    applied = drift_case.run(unreplicated(5), "apply", wanted={"replication_rules": rules}, check=True)
+    assert risks(applied) == ["ha-no-replica", "replica-no-rate"]
+
+
+def test_an_account_that_cannot_read_the_options_still_creates_the_job():
+    lab = unreplicated()
+    with mock.patch.object(read, "datacenter_options", side_effect=PermissionDenied("Sys.Audit")):
+        assert succeeds(lab, "replication_job", **MOVED)["created"] == ["100-0"]

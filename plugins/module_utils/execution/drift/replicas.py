@@ -25,14 +25,15 @@ from ...planning.drift.found import REPLICAS, FoundCluster
 from ...planning.drift.predicted_state import with_replicas
 from ...planning.drift.replicas import Replicas, compare_replicas, describe_job_change, describe_jobs
 from ...planning.placement.estimate import Rates
-from ...planning.replication.losses import ha_loss_warnings
-from ...planning.replication.replica_set import pending_removal_warning
+from ...planning.replication.replica_set import effective_jobs, pending_removal_warning
+from ...planning.replication.risks import ReplicaChange, ha_warnings
 from ...work.engine import wait
 from ..replication import job as replication_job
 from ..replication import policy
 from ..replication.policy_request import PolicyRequest
 from ..replication.read import check_rights, volumes_left_by_removal
 from ..replication.request import ReplicationRequest
+from ..replication.risks import read_rate_warnings
 from ..replication.runs import run_jobs
 from ..selector import Selector
 from ..snapshot.collect import SnapshotParts, collect_snapshot
@@ -185,20 +186,25 @@ class ReplicaSteps:
         removed = [self.items[vmid] for vmid, step in self.removals.items() if not step.why]
         return with_replicas(state, added, removed)
 
-    def warn_of_ha_losses(self, future: ClusterState) -> None:
-        """Add to each removal what HA loses by it.
+    def warn_of_risks(self, future: ClusterState) -> None:
+        """Add the risks that the steps create. One that many guests share stands with the first of them.
 
         :param future: the cluster with the jobs and the HA rules that the steps will leave.
         """
-        losing = {vmid: step for vmid, step in self.removals.items() if not step.why and self.items[vmid].guest.managed}
-        if not losing:
-            return
-        wanted = SnapshotParts(frozenset({"guest_configs"}), Selector(frozenset(losing)))
-        configs = self.run.session.retry(partial(collect_snapshot, self.run.session, wanted)).guest_configs
-        future = replace(future, guest_configs=configs)
-        for vmid, step in losing.items():
-            item = self.items[vmid]
-            step.warnings += ha_loss_warnings(future, item.guest, item.extra, future.jobs_of(vmid))
+        steps = {vmid: step for vmid, step in (*self.additions.items(), *self.removals.items()) if not step.why}
+        now = self.run.seen.found.state
+        changes = []
+        for vmid in sorted(steps):
+            guest = self.items[vmid].guest
+            change = ReplicaChange.of(guest, effective_jobs(now.jobs_of(vmid), guest.node), future.jobs_of(vmid))
+            if change.created or change.lost:
+                changes.append(change)
+        if managed := frozenset(change.guest.vmid for change in changes if change.guest.managed):
+            wanted = SnapshotParts(frozenset({"guest_configs"}), Selector(managed))
+            configs = self.run.session.retry(partial(collect_snapshot, self.run.session, wanted)).guest_configs
+            future = replace(future, guest_configs=configs)
+        for vmid, warning in (*ha_warnings(future, changes), *read_rate_warnings(self.run.session, changes)):
+            steps[vmid].warnings.append(warning)
 
     def removals_by_node(self) -> dict[str, list[ApplyStep]]:
         return group_by_key((node, step) for vmid, step in self.removals.items() for node in self.items[vmid].extra)
@@ -312,7 +318,7 @@ def _request(items: Iterable[tuple[Replicas, bool]]) -> PolicyRequest:
         for item, removes in items
         if item.rule is not None
     ]
-    return PolicyRequest(tuple(rules), ha="ignore", warns_of_ha=False)
+    return PolicyRequest(tuple(rules), ha="ignore", warns_of_risks=False)
 
 
 def _enforce(run: ApplyRun, items: Sequence[tuple[Replicas, bool]]) -> dict[int, str]:

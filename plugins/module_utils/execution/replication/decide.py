@@ -42,13 +42,13 @@ from .read import (
     lack_of_space_findings,
     missing_base_findings,
     read_disks,
-    read_ha_losses,
     read_jobs,
     with_copy_verdicts,
     with_gap_warnings,
 )
 from .replicator import awaited_targets
 from .request import ReplicationRequest
+from .risks import read_new_risks
 from .writes import judge_deleted_replicas, refuse_enabling_held_jobs, require_target_unused
 
 
@@ -113,7 +113,7 @@ def check_jobs(session: Session, resources: Resources, request: ReplicationReque
     for change in todo.changes:
         require_target_unused(session, change, todo.cleanup(change.job, request.cleanup))
     warnings += judge_deleted_replicas(session, todo, request.cleanup)
-    losses = (*read_ha_losses(session, resources, [todo]), *lost_settings_warnings(todo, request.settings))
+    losses = (*read_new_risks(session, resources, [todo]), *lost_settings_warnings(todo, request.settings))
     return replace(todo, gaps=(*todo.gaps, *warnings), losses=losses)
 
 

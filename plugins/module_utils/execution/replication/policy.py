@@ -45,10 +45,10 @@ from .read import (
     lack_of_space_findings,
     missing_base_findings,
     read_disks,
-    read_ha_losses,
     with_copy_verdicts,
     with_gap_warnings,
 )
+from .risks import read_new_risks
 from .writes import Raced, judge_deleted_replicas, refuse_enabling_held_jobs, require_target_unused, write_job_change
 
 ROUNDS = 3
@@ -143,15 +143,16 @@ def run(session: Session, request: PolicyRequest, check: bool = False, report: R
 def _loss_warnings(
     session: Session, request: PolicyRequest, todo: PolicyPlan, resources: list[HaResource], rules: list[HaRule]
 ) -> list[str]:
-    """Return what guests lose with their removed jobs. HA loses nothing if the policy changes the guest's rule too."""
-    losing = [item for item in todo.ready if item.removed]
+    """Return the risks that the changes create. HA has none if the policy changes the guest's rule too."""
+    changing = [item for item in todo.ready if item.created or item.removed]
+    losing = (item for item in changing if item.removed)
     warnings = [text for item in losing for text in lost_settings_warnings(item, todo.rules[item.guest.vmid].settings)]
+    adapted: set[str] = set()
     if request.ha == "create":
-        holders = {item.guest.sid: (item.guest.node, *item.targets) for item in losing if item.after}
+        holders = {item.guest.sid: (item.guest.node, *item.targets) for item in changing if item.after}
         adapted = {sid for rule in plan_replica_ha_rules(holders, resources, rules).proposals for sid in rule.added}
-        losing = [item for item in losing if item.guest.sid not in adapted]
-    if request.warns_of_ha:
-        warnings += read_ha_losses(session, todo.resources, losing)
+    if request.warns_of_risks:
+        warnings += read_new_risks(session, todo.resources, changing, with_new_rule=adapted)
     return warnings
 
 

@@ -26,7 +26,7 @@ class PolicyRequest:
     :ivar ha: ``ignore``, ``propose`` or ``create``.
     :ivar discard: IDs or names of guests whose old volumes a repair deletes.
     :ivar timeout: seconds that a repair waits for the copies; 0 for no limit.
-    :ivar warns_of_ha: whether to warn of what HA loses with a replica. The plan of ``apply`` has done that.
+    :ivar warns_of_risks: whether to warn of the risks that the changes create. The plan of ``apply`` has done that.
     """
 
     rules: tuple[tuple[Selector, PolicyRule], ...]
@@ -34,7 +34,7 @@ class PolicyRequest:
     repair: bool = False
     discard: tuple[str, ...] = ()
     timeout: float = 3600.0
-    warns_of_ha: bool = True
+    warns_of_risks: bool = True
 
     def by_guest(self, guests: Collection[Guest], *, lenient: bool = False) -> dict[int, PolicyRule | None]:
         """Return the first rule that matches each guest; None if that depends on its name, which is unknown.

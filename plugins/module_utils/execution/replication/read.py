@@ -35,7 +35,6 @@ from ...model.state import ClusterState
 from ...model.storage.disk import Disk, owner_of
 from ...model.verdicts.replica import Replica, judge_replica, replicated_disks, volumes_on_target
 from ...model.zfs.zfs_space import SpaceNeed
-from ...planning.replication.losses import ha_loss_warnings
 from ...planning.replication.replica_set import GuestPlan, effective_jobs
 from ..rights import read_rights, recent_rights, require_privileges
 from ..selector import Selector
@@ -299,22 +298,8 @@ def with_gap_warnings(
             skipped = skipped_disk_findings(state, plan.guest)
             found += [item for item in skipped if plan.created or item.severity is not Severity.INFO]
         texts = {f"{item.message} ({item.id}); {item.remedy}." for item in found}
-        warned.append(replace(plan, gaps=tuple(sorted(texts))))
+        warned.append(replace(plan, gaps=tuple(sorted(texts)), config=state.config(plan.guest.vmid)))
     return warned
-
-
-def read_ha_losses(session: Session, resources: Resources, plans: Sequence[GuestPlan]) -> list[str]:
-    """Return warnings about HA-managed guests that lose a replica. Other plans cost no request."""
-    losing = [plan for plan in plans if plan.guest.managed and plan.removed]
-    if not losing:
-        return []
-    guests = Selector(frozenset(plan.guest.vmid for plan in losing))
-    wanted = SnapshotParts(PARTS | {"ha", "replication"}, guests, nodes=frozenset(plan.guest.node for plan in losing))
-    state = collect_snapshot(session, wanted, resources)
-    warnings = []
-    for plan in losing:
-        warnings += ha_loss_warnings(state, plan.guest, [job.target for job in plan.removed], plan.after.values())
-    return warnings
 
 
 MOST = 100

@@ -20,6 +20,7 @@ from ...checks.replication import check_stale_volumes, describe_stale_volumes
 from ...checks.replication_jobs import check_old_volumes
 from ...common.quantity import format_short_list
 from ...model.cluster.resources import Guest, Node
+from ...model.guests.guest_config import GuestConfig
 from ...model.records.recovery import holding_recovery_node, recover_node_command
 from ...model.replication.jobs import ReplicationJob
 from ...model.replication.schedule import is_same_schedule
@@ -79,7 +80,8 @@ class GuestPlan:
     :ivar gaps: warnings about disks that its new jobs will not copy.
     :ivar copies: the verdict on the copy of each of :attr:`wanted`, by job ID. It is only read where it matters.
     :ivar wanted_cleanup: how the user wants jobs to be removed.
-    :ivar losses: warnings about what the guest loses with the removed jobs.
+    :ivar losses: warnings about the risks that the changes create.
+    :ivar config: the guest's configuration, if the checks have read it.
     :ivar deciding: jobs of other guests whose first copies will show whether the new replicas fit.
     """
 
@@ -93,6 +95,7 @@ class GuestPlan:
     wanted_cleanup: str = "full"
     losses: tuple[str, ...] = ()
     deciding: tuple[ReplicationJob, ...] = ()
+    config: GuestConfig | None = None
 
     @property
     def targets(self) -> tuple[str, ...]:
