@@ -14,6 +14,7 @@ from ansible.utils.display import Display
 from ..module_utils.common.errors import Invalid
 from ..module_utils.execution.drift.identity import is_rehearsal
 from ..module_utils.surface import Work
+from ..plugin_utils.actions import ShutdownAction
 from ..plugin_utils.reports import page
 from ..plugin_utils.reports.drift import write_steps
 from ..plugin_utils.terminal.printer import ask_for_yes
@@ -23,7 +24,7 @@ _HOW_ROLES_ALLOW = {"pve.mobility.zfs_storage": "zfs_storage_allow_stop=true"}
 """By role, the variable for the only steps that it does not allow by itself."""
 
 
-class ActionModule(WantedAction):
+class ActionModule(WantedAction, ShutdownAction):
     """It only connects to a node whose guests need that. Its reports are written whatever the work came to."""
 
     _guards_changes = True

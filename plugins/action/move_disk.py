@@ -5,10 +5,8 @@
 
 from __future__ import annotations
 
-from ..plugin_utils.actions import ApiAction
+from ..plugin_utils.actions import ShutdownAction
 
 
-class ActionModule(ApiAction):
+class ActionModule(ShutdownAction):
     """It only connects to a node to see whether a disk that leaves a ZFS storage is encrypted."""
-
-    _remembers_failed_logins = True

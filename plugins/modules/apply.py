@@ -145,6 +145,7 @@ failure:
   sample: {kind: blocked}
 """
 
+from functools import partial
 from typing import Any
 
 from ..module_utils.argument_spec import spec
@@ -152,6 +153,7 @@ from ..module_utils.execution.drift.apply import Confirm
 from ..module_utils.execution.drift.apply import run as repair
 from ..module_utils.execution.drift.wanted import WANTED_OPTIONS
 from ..module_utils.execution.move.policy import WHOLE
+from ..module_utils.execution.power.left_off import with_memory
 from ..module_utils.inputs.host_facts import port_speeds
 from ..module_utils.surface import Call, main
 from ..module_utils.work.record import RECORD_OPTIONS
@@ -170,7 +172,8 @@ SPEC = spec(
 
 
 def work(call: Call, confirm: Confirm | None = None, how_to_allow: str = "") -> dict[str, Any]:
-    return repair(
+    run = partial(
+        repair,
         call.session,
         call.params,
         call.report,
@@ -179,6 +182,7 @@ def work(call: Call, confirm: Confirm | None = None, how_to_allow: str = "") -> 
         confirm=confirm if call.params["ask"] else None,
         how_to_allow=how_to_allow,
     )
+    return with_memory(call.session, run)
 
 
 if __name__ == "__main__":

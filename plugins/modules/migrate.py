@@ -155,6 +155,17 @@ guests:
   elements: dict
   sample: [{"name": "web1", "changed": true, "moved": true, "source": "pve1", "target": "pve3"}]
 guest: {description: The guest., returned: success, type: dict, sample: {vmid: 104, type: qemu, name: billing-db}}
+partners:
+  description:
+    - The guests that HA takes along because of a positive resource affinity rule, although the task does not name them.
+    - The task waits for them, and fails unless each is on the target in the state that it had. With O(wait=false),
+      they are only listed.
+  returned: success
+  type: list
+  elements: dict
+  sample: [{vmid: 200, type: lxc, name: cache, source: pve1, target: pve3, node: pve3, status: running, mode: restart,
+    moved: true, downtime_ms: 21000}]
+  version_added: 1.10.0
 ejected:
   description: The ejected ISOs, by drive.
   returned: success
@@ -322,14 +333,14 @@ failure:
       sample: ["TASK ERROR: migration aborted"]
 """
 
-from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from ..module_utils.argument_spec import FINDINGS, spec
 from ..module_utils.execution.executor.migrate import choose_guests, migrate
-from ..module_utils.execution.move.left_off import left_off_from_environment
 from ..module_utils.execution.move.policy import WHOLE, parse_move_policy
 from ..module_utils.execution.move.request import from_options
+from ..module_utils.execution.power.left_off import with_memory
 from ..module_utils.old_calls.handles import await_move
 from ..module_utils.old_calls.short_calls import FOLLOW
 from ..module_utils.surface import Call, main
@@ -356,9 +367,11 @@ def work(call: Call) -> dict[str, Any]:
         return await_move(call)
     policy = parse_move_policy(call.params, parallel_in_all=True)
     request = from_options(call.params, call.session.connection)
-    request = replace(request, left_off=left_off_from_environment())
     guests = choose_guests(call.session, call.params["guest"])
-    return migrate(call.session, guests, request, policy, call.report, check=call.check, wait=call.params["wait"])
+    run = partial(
+        migrate, call.session, guests, request, policy, call.report, check=call.check, wait=call.params["wait"]
+    )
+    return with_memory(call.session, run)
 
 
 if __name__ == "__main__":

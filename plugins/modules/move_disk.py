@@ -231,14 +231,16 @@ failure:
     node: {description: The node of the guest., type: str, sample: pve1}
     moves: {description: "Disks that were moved before the failure, as in RV(moves).", type: list, sample: []}
     not_moved: {description: Disks that were not moved., type: list, elements: str, sample: [scsi0]}
-    leftovers: {description: Volumes left behind., type: list, elements: str, sample: []}
+    leftovers: {description: Volumes that this task has left behind., type: list, elements: str, sample: []}
     task: {description: "UPID of the task that failed, as in RV(task).", type: str, sample: "UPID:pve1:..."}
     log_tail: {description: Last lines of its log., type: list, elements: str, sample: ["TASK ERROR: no space left"]}
 """
 
+from functools import partial
 from typing import Any
 
 from ..module_utils.argument_spec import FINDINGS, spec
+from ..module_utils.execution.power.left_off import with_memory
 from ..module_utils.execution.storage.move_disk import run as move_disk
 from ..module_utils.execution.storage.request import from_options
 from ..module_utils.old_calls.short_calls import FOLLOW, FOR_SECONDS, short_calls
@@ -266,7 +268,8 @@ SPEC = spec(
 @short_calls("disks")
 def work(call: Call) -> dict[str, Any]:
     request = from_options(call.params)
-    return move_disk(call.session, request, call.report, check=call.check, wait=call.params["wait"])
+    run = partial(move_disk, call.session, request, call.report, check=call.check, wait=call.params["wait"])
+    return with_memory(call.session, run)
 
 
 if __name__ == "__main__":

@@ -172,7 +172,11 @@ def work(call: Call, host: Host | None = None) -> dict[str, Any]:
     if not node:
         raise Invalid("node is empty. Set it to the name of a node.")
     request = MaintenanceRequest(
-        node, active=params["state"] == "active", wait=params["wait"], timeout=params["timeout"]
+        node,
+        active=params["state"] == "active",
+        wait=params["wait"],
+        timeout=params["timeout"],
+        timeout_option="timeout",
     )
     if not request.active:
         return end_mode(call.session, request, host, call.report, check=call.check)

@@ -195,7 +195,7 @@ plan:
 moves:
   description:
     - Where each guest would go. C(target) is V(null) if it would stay. Empty with O(scope=cluster). A drain may also
-      migrate guests of other nodes, to make room.
+      migrate guests of other nodes, to make room. The HA partners of a guest follow those that the task names.
     - The other values are those of RV(estimate), for this migration alone.
   returned: always
   type: list
@@ -212,6 +212,11 @@ estimate:
     full_copy: {description: Whether local disks are copied in full., type: bool, sample: false}
     rate: {description: The assumed rate in bytes per second., type: float, sample: 125000000.0}
     observed: {description: Whether the rate comes from past migrations in the cluster., type: bool, sample: true}
+    limit:
+      description: The bandwidth limit that sets the rate, and where it is set. Empty if none does.
+      type: str
+      sample: 100 KiB/s (bwlimit in the datacenter options)
+      version_added: 1.10.0
 summary:
   description: Number of findings by severity, accepted findings, guests, and guests that would stay.
   returned: always

@@ -7,11 +7,14 @@ from __future__ import annotations
 from functools import partial
 from importlib import import_module
 from types import ModuleType
+from typing import Any
 
+from ..module_utils.execution.power import left_off
 from ..module_utils.surface import Work
 from .action import MODULES
 from .inventory_action import InventoryAction
 from .node_host import host_of
+from .run_marks import read_note, write_note
 
 # Ansible loads actions before it forks, so each worker finds most of the collection imported.
 import_module(f"{MODULES}.migrate")
@@ -19,6 +22,25 @@ import_module(f"{MODULES}.migrate")
 
 class ApiAction(InventoryAction):
     """The module changes the cluster only through the API."""
+
+
+class ShutdownAction(ApiAction):
+    """The module may shut guests down. It is told which ones earlier tasks of this run have left off."""
+
+    _remembers_failed_logins = True
+
+    def module(self, name: str, arguments: dict[str, Any]) -> dict[str, Any]:
+        key = f"left off {self._api_hosts}"
+        earlier = set(read_note(key).get("guests", ()))
+        if earlier:
+            self._task.environment = [*(self._task.environment or ()), left_off.as_environment(earlier)]
+        result = super().module(name, arguments)
+        now = result.pop(left_off.KEY, result.get("failure", {}).pop(left_off.KEY, None))
+        if now is not None:
+            # Other forks may have added their own.
+            of_others = set(read_note(key).get("guests", ())) - earlier
+            write_note(key, {"guests": sorted(of_others.union(now))})
+        return result
 
 
 class NodeAction(InventoryAction):

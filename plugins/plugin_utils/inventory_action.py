@@ -45,7 +45,7 @@ class InventoryAction(Action):
     def _host_or_warning(self, session: Session, node: str) -> Host:
         """Return the shell of a node. Checks go on without it, so a login that fails is reported here."""
         try:
-            return self._host(session, node)
+            return self._shell_of(session, node)
         except NotFound:
             raise
         except MobilityError as error:
@@ -54,12 +54,13 @@ class InventoryAction(Action):
                 self.warn(warning)
             raise
 
-    def _host(self, session: Session, node: str) -> Host:
+    def _shell_of(self, session: Session, node: str) -> Host:
         """Log in to a node, unless that has failed for this task before. Each attempt may cost the timeout of SSH."""
         # A task with until may be waiting for just that node.
         if not self._remembers_failed_logins or self._task.until or self._task.retries:
             return self._shell.host(session, node)
-        key = f"failed login {self._task_key} {node}"
+        # A task that is included in a loop keeps its place in its file. A task without a file has only its ID.
+        key = f"failed login {self._task.get_path() or self._task._uuid} {self._api_hosts} {node}"
         if why := read_note(key).get("why"):
             raise NodeUnreachable(why)
         try:
@@ -69,9 +70,3 @@ class InventoryAction(Action):
         except MobilityError as error:
             write_note(key, {"why": error.message})
             raise
-
-    @property
-    def _task_key(self) -> str:
-        """What all items of this task have in common, on this cluster."""
-        # A task that is included in a loop keeps its place in its file. A task without a file has only its ID.
-        return f"{self._task.get_path() or self._task._uuid} {self._api_hosts}"

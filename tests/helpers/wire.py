@@ -25,7 +25,13 @@ ACCESS = {"api_user": "root@pam", "api_token_id": "lab", "api_token_secret": "11
 @contextmanager
 def scratch() -> Iterator[Path]:
     """Return a folder for all that is written: reports, journals, and what else has a place in somebody's home."""
-    with TemporaryDirectory() as folder, chdir(folder), mock.patch.dict(os.environ, HOME=folder, XDG_STATE_HOME=folder):
+    with (
+        TemporaryDirectory() as folder,
+        chdir(folder),
+        mock.patch.dict(os.environ, HOME=folder, XDG_STATE_HOME=folder),
+        # What the tasks of one run of Ansible remember is there.
+        mock.patch("ansible.constants.DEFAULT_LOCAL_TMP", folder),
+    ):
         yield Path(folder)
 
 

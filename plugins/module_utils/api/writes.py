@@ -19,12 +19,14 @@ class Writes:
     :ivar mention_none: whether the message of a refusal is to say that nothing was changed.
     :ivar off: the guests that stay shut down if the task ends now, by the title of their record.
     :ivar warnings: the warnings about what the task writes. Its result has them, whether or not it fails.
+    :ivar left_off: the guests that this play has shut down and not got to run again; None if the task does not ask.
     """
 
     made: bool = False
     mention_none: bool = True
     off: dict[str, tuple[int, ...]] = field(default_factory=dict)
     warnings: list[str] = field(default_factory=list)
+    left_off: set[int] | None = None
 
     def note(self, path: str, params: Mapping[str, Any]) -> None:
         """Mark that a write was made, unless it only pings a guest, asks its monitor, or keeps the record of work."""

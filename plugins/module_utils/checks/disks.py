@@ -19,8 +19,10 @@ from ..model.zfs.zfs_space import SpaceNeed
 from . import disk_size, formats, receiving_pool, snapshot_support, sources, thin_pools, zfs
 from .devices import TPM_ADDRESS_SINCE
 from .finding import Finding, Kind, Severity
+from .storage import NOT_ON_SOURCE
 
 TARGET = Kind("disk-target", Severity.BLOCK)
+SOURCE = NOT_ON_SOURCE
 SPACE = Kind("disk-space", Severity.BLOCK, "free up space on the target, or choose another storage")
 SPACE_UNSURE = Kind(
     "disk-space-unsure", Severity.WARN, "check inside the guest how much is used, or choose a larger target"
@@ -81,6 +83,7 @@ def check_each_disk(moves: Sequence[DiskMove]) -> Iterator[Finding]:
     """
     of_new_id = (check_same_storage, check_disk_snapshots, check_protected_container)
     of_copy = (
+        check_source_storage,
         check_live_disk_move,
         disk_size.check_size_for_disk_move,
         check_disk_snapshots,
@@ -124,6 +127,24 @@ def check_target_storage(moves: Sequence[DiskMove]) -> Iterator[Finding]:
         enabled=place.enabled,
         active=place.active,
         content=sorted(place.content),
+    )
+
+
+def check_source_storage(move: DiskMove) -> Iterator[Finding]:
+    """Report a source that the guest's node cannot read."""
+    source, guest = move.source, move.guest
+    if source is None or (source.enabled and source.active):
+        return
+    why = "is not active on" if source.enabled else "is disabled or not available on"
+    # A node also reports that for a storage that is only slow to answer.
+    is_certain = not source.enabled or not (guest.running or source.shared)
+    yield SOURCE.found(
+        f"storage {source.id} {why} {guest.node}, but {guest.label} has {move.disk.key} on it",
+        f"check on {guest.node} why (pvesm status). If its pool was renamed, correct the storage or the guest's"
+        " configuration instead of moving the disk",
+        severity=None if is_certain else Severity.WARN,
+        node=guest.node,
+        storage=source.id,
     )
 
 

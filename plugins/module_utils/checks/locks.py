@@ -65,13 +65,15 @@ def lock_remedy(guest: Guest, lock: str, holder: RunningTask | None = None) -> s
     return f"wait until the task that holds the lock has finished, or {stale_lock_remedy(guest, lock)}"
 
 
-def stale_lock_remedy(guest: Guest, lock: str) -> str:
+def stale_lock_remedy(guest: Guest, lock: str, *, is_local: bool = False) -> str:
     """Return what to do about a lock that no task holds.
 
     The lock is all that keeps the source of a move to another cluster from starting.
+
+    :param is_local: whether the guest's last migration is known to have been within this cluster.
     """
     unlock = f"{'qm' if guest.type == 'qemu' else 'pct'} unlock {guest.vmid} on {guest.node}"
-    if lock != "migrate" or guest.status == "running" or guest.managed:
+    if is_local or lock != "migrate" or guest.status == "running" or guest.managed:
         return f"remove a stale lock: {unlock}"
     return (
         "find out whether it lives in another cluster now. If so, it would run twice once unlocked: leave this copy,"

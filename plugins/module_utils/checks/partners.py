@@ -24,13 +24,10 @@ def check_ha_partners(
     :param judge: a function that runs all checks of one move.
     :param own: the IDs of the findings that block the guest itself, which are not reported again.
     """
-    state, target = move.state, move.target
     known = set(own)
-    for sid in move.precondition.dependents:
-        partner = state.guest_of(sid)
-        if partner is None or partner.node == target.name:
-            continue
-        for finding in judge(_partner_move(move, partner)):
+    for along in partner_moves(move):
+        partner, target = along.guest, move.target
+        for finding in judge(along):
             if finding.severity is Severity.BLOCK and finding.id not in known:
                 yield PARTNER_STUCK.found(
                     f"{partner.label} has to migrate together with {move.guest.label} to {target.name}, and cannot:"
@@ -39,10 +36,16 @@ def check_ha_partners(
                     re.sub(f"(?<=accept[ =]){finding.id}", PARTNER_STUCK.id, finding.remedy),
                     guest=move.guest.vmid,
                     node=target.name,
-                    sid=sid,
+                    sid=partner.sid,
                     because=finding.id,
                 )
                 break
+
+
+def partner_moves(move: MoveFacts) -> list[MoveFacts]:
+    """Return the facts for the move of each guest that HA takes along."""
+    partners = filter(None, map(move.state.guest_of, move.precondition.dependents))
+    return [_partner_move(move, partner) for partner in partners if partner.node != move.target.name]
 
 
 def _partner_move(move: MoveFacts, partner: Guest) -> MoveFacts:

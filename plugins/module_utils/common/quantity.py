@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from math import isfinite, nan
+from math import ceil, isfinite, nan
 from typing import Any
 
 from .propstring import parse_size
@@ -143,7 +143,9 @@ def _parse_number(value: Any, wanted: str) -> float:
 
 
 def format_size(value: int) -> str:
-    """Format bytes as text such as ``12 GiB``, or in MiB below 1 GiB."""
+    """Format bytes as text such as ``12 GiB``, or in MiB below 1 GiB, or in KiB below 1 MiB."""
+    if 0 < value < 2**20:
+        return f"{ceil(value / 2**10)} KiB"
     if value < 2**30:
         return f"{value / 2**20:.0f} MiB"
     return f"{value / 2**30:.1f} GiB".replace(".0 GiB", " GiB")

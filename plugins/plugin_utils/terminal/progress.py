@@ -7,7 +7,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from ...module_utils.common.quantity import format_count, format_duration
+from ...module_utils.common.quantity import format_count, format_duration, format_short_list
 from ...module_utils.work.report import format_downtime, format_throttling, label_of
 from .ways import rounded
 
@@ -29,7 +29,11 @@ def line(row: Mapping[str, Any]) -> str:
         return f"  {label}{what}  {row['doing']} …"
     head = f"  {label}{what}  {row['source']} → {row['target']}"
     if state == "planned":
-        down = f"down for about {rounded(row['downtime_s'])}" if row["downtime_s"] else "no shutdown"
+        down = "no shutdown"
+        if row["downtime_s"]:
+            down = f"down for about {rounded(row['downtime_s'])}"
+        elif row.get("restarting"):
+            down = f"HA restarts {format_short_list(row['restarting'])} for that"
         return f"{head}  {size(row['bytes'])}, {about(row['seconds'], row)}, {down}"
     if state == "done":
         paused = format_downtime(row) + format_throttling(row)
@@ -100,6 +104,8 @@ def _not_catching_up(values: Mapping[str, Any]) -> str:
 
 def about(seconds: float, estimate: Mapping[str, Any]) -> str:
     """Return an estimated time, with the speed behind it unless earlier migrations have shown that speed."""
+    if estimate.get("bytes") and estimate.get("limit"):
+        return f"about {format_duration(seconds)} at {estimate['limit']}"
     is_assumed = estimate.get("bytes") and estimate.get("rate") and not estimate.get("observed")
     return f"about {format_duration(seconds)}" + (f" at an assumed {size(estimate['rate'])}/s" if is_assumed else "")
 

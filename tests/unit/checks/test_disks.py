@@ -168,6 +168,7 @@ CASES: dict[str, tuple[str, DiskMove, DiskMove]] = {
         move(target=SAME, running=True, delete=True, snapshots=("before",)),
         move(target=replace(SAME, backing=frozenset({"nfs 10.0.0.9 /y"}))),
     ),
+    "an inactive source": ("storage-not-on-source", replace(move(), source=replace(TANK, active=False)), move()),
     "a linked clone": ("disk-unlinked", move("scsi0: tank:base-9-disk-0/vm-104-disk-0"), move()),
 }
 

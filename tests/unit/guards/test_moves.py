@@ -131,7 +131,7 @@ def test_a_move_only_hangs_if_nothing_is_copied_to_a_dead_target(change, offline
         (True, "task", "", True, ""),
         (True, "task", " Refused.", False, "continues.*Refused"),
         (True, None, None, False, "continues"),
-        (False, "task", None, False, "resume. $"),
+        (False, "task", None, False, "raise timeout. $"),
     ],
 )
 def test_a_late_migration_is_only_cancelled_on_request(cancel, task, answer, over, said, monkeypatch):

@@ -22,6 +22,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
     Unsupported,
     error_from_answer,
 )
+from ansible_collections.pve.mobility.plugins.module_utils.api.writes import Writes
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move import request as requests
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.prepare import MoveDecision, decide_move
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import MoveRequest
@@ -40,6 +41,7 @@ class Answers:
         self.answers = answers
         self.clock = Clock(1e6)
         self.sent = 0
+        self.written = Writes()
         self.asked: list[str] = []
 
     def get(self, path: str, params: dict[str, Any] | None = None, fresh: float = 0.0) -> Any:

@@ -24,6 +24,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
     PermissionDenied,
     Unsupported,
 )
+from ansible_collections.pve.mobility.plugins.module_utils.api.writes import Writes
 from ansible_collections.pve.mobility.plugins.module_utils.execution import volume_gate
 from ansible_collections.pve.mobility.plugins.module_utils.execution.power.span import Span
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import in_progress, orphans
@@ -73,6 +74,7 @@ class Answers:
         self.answers = answers
         self.clock = Clock(1000.0)
         self.sent = 0
+        self.written = Writes()
         self.volume_users: dict[str | None, Any] = {}
         self.asked: list[str] = []
 
@@ -93,6 +95,7 @@ def cluster(config: dict[str, Any] | None = None, kind: str = "qemu", **more: An
         f"{path}/config": CONFIG if config is None else config,
         f"{path}/snapshot": [{"name": "current"}],
         f"{path}/status/current": {"status": "stopped"},
+        "/cluster/options": {},
         "/nodes/pve1/tasks": [],
         "/nodes/pve1/replication": [],
         "/nodes/pve1/storage": STORAGES,

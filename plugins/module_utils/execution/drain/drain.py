@@ -26,6 +26,7 @@ from ...work.owner import NotOwner
 from ...work.record import Lease
 from ...work.report import SILENT, Report, label_of
 from ..executor.arrivals import Arrivals
+from ..executor.dead_sources import describe_dead_sources
 from ..executor.journal import Journal, UnsavedJournal
 from ..executor.other_runs import OtherRuns
 from ..executor.state import RunState
@@ -378,7 +379,7 @@ class DrainRun:
         self._record_verdict(verdict, flags)
         state.note("end", outcome={"empty": result["empty"], "summary": result["summary"]})
         if verdict.failure:
-            raise TaskFailed(verdict.failure, **result)
+            raise TaskFailed(" ".join([verdict.failure, *describe_dead_sources(state, self.view)]), **result)
         if not work.borrowed:
             unstable = self._balancer_warnings(self.view.cached_state(), result)
             result["warnings"] += unstable

@@ -82,5 +82,5 @@ def await_earlier_moves(work: DrainRecord, have_ended: Callable[[], bool], timeo
     if not wait(look, work.session.clock, until, POLL, "migrations in progress"):
         raise TimedOut(
             f"Migrations that were already in progress did not end within {timeout:g} s, so no other was started. Look"
-            " at the tasks and at ha-manager status, and run this again."
+            " at the tasks and at ha-manager status, and run this again, or raise timeout."
         )

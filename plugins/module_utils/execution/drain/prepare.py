@@ -28,7 +28,7 @@ from ...planning.drain import JudgedPlan, findings_as_sentences, judge_drain, ta
 from ...planning.placement.budgets import budget_problems
 from ...planning.placement.moves import MoveBuilder
 from ...planning.placement.plan import Fate, How, Move, Plan, Step
-from ...planning.placement.plan_findings import plan_findings
+from ...planning.placement.plan_findings import limit_of_plan, plan_findings
 from ...planning.placement.policy import Policy
 from ...planning.placement.shutdowns import judge_shutdowns
 from ...work.report import Report
@@ -38,6 +38,7 @@ from ..move.in_flight import InFlightReader
 from ..move.pause_limit import require_pauses_within_limit
 from ..move.policy import require_stay_matches, resolve_placement
 from ..move.way import uses_of_move
+from ..overrun import warn_of_long_step
 from ..rights import Rights, missing_privileges, read_rights, refuse_missing, require_privileges
 from ..selector import Selector
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
@@ -124,7 +125,8 @@ def prepare_drain(work: DrainRecord, request: DrainRequest, report: Report) -> P
         else:
             why = explain_refusal(plan, step.number, report, in_upgrade=work.borrowed)
         raise Blocked(why, **check_mode_result(plan, step, work.path))
-    report.plan(plan.as_dict(), step.number)
+    report.plan(plan.as_dict() | {"limit": limit_of_plan(plan, state, request.policy)}, step.number)
+    warn_of_long_step(session, report, plan, step, state, request.policy, request.timeout)
     if request.mode and request.mode.wanted is None and request.maintenance:
         report.say(f"  {step.node} is in HA maintenance mode from the end of the drain until its return.")
     _refuse_if_targets_too_old(plan, step, state)

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field, replace
 from itertools import starmap
 from pathlib import Path
 from types import TracebackType
-from typing import Any
+from typing import Any, Literal
 
 from ...api.errors import Conflict, Invalid, MobilityError, TaskFailed
 from ...api.session import Session
@@ -122,11 +122,12 @@ class DrainRecord(ExitStack):
 
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
-    ) -> bool:
+    ) -> Literal[False]:
         """Add to a failure what is still borrowed. Larger work names that itself."""
         if isinstance(error, MobilityError) and not isinstance(error, NotOwner) and not self.borrowed:
             error.message = " ".join([error.message, *describe_borrowed(self.subject, self.ha_loans)])
-        return bool(super().__exit__(kind, error, traceback))
+        super().__exit__(kind, error, traceback)
+        return False
 
     @property
     def record(self) -> WorkRecord:

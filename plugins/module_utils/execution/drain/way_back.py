@@ -182,7 +182,10 @@ class WayBack:
         if session.retry(answers):
             return
         if not wait(answers, session.clock, until, _POLL, name):
-            raise TimedOut(f"{name} is not online after {mode.timeout:g} s. Run this again when it is back.")
+            raise TimedOut(
+                f"{name} is not online after {mode.timeout:g} s. Run this again when it is back, or raise"
+                " maintenance_timeout."
+            )
         # Its storages, and its state in HA, follow.
         session.clock.sleep(HA_NOTICES_S)
 

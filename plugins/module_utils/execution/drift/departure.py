@@ -11,7 +11,6 @@ from typing import Any
 from ...api import read
 from ...api.errors import Conflict, MobilityError, TimedOut
 from ...model.cluster.resources import Guest, Resources
-from ...model.moves.move import Mode
 from ...model.records.record import RecordFlag
 from ...model.verdicts.final_state import GuestStart
 from ...planning.drift.storages import GuestOnStorage
@@ -23,6 +22,7 @@ from ..guest.debts import make_debt
 from ..locate import find_guest, read_resources
 from ..move.budgets import require_budgets
 from ..power.booting import await_ready
+from ..power.left_off import require_none_left_off
 from ..power.recorded import start_stopped
 from ..replication import job as replication_job
 from ..replication.read import check_rights
@@ -138,9 +138,10 @@ class DiskDeparture:
                 raise Conflict(f"{disk.key} of {guest.label} is on {disk.storage} now. Run this again.")
 
     def _require_may_stop(self, seen: Resources) -> None:
-        """If the guest has to stop, check that its budgets allow that and its proof is possible."""
+        """If the guest has to stop, check its budgets and its proof, and that no other guest was left off."""
         if self.stops:
-            require_budgets(seen, self.run.policy, self.item.guest, Mode.RESTART)
+            require_budgets(seen, self.run.policy, self.item.guest, [self.item.guest.vmid])
+            require_none_left_off(self.run.session, [self.item.guest])
             self.run.proofs.require_possible([self.item.guest])
 
     def _plan_rewrite(self) -> Callable[[], object] | None:
@@ -176,7 +177,7 @@ class DiskDeparture:
         if not wait(
             no_job_is_running, session.clock, self.run.deadline, 5.0, f"the replication of {guest.label} to end"
         ):
-            raise TimedOut(f"The replication of {guest.label} is still running. Run this again.")
+            raise TimedOut(f"The replication of {guest.label} is still running. Run this again, or raise timeout.")
 
     def _move(self, rewrite: Callable[[], object] | None) -> None:
         """Move the disks, and rewrite the storage ID of the volumes that the API cannot reach."""

@@ -21,6 +21,7 @@ from ...model.zfs.zfs_space import SpaceNeed
 from ...planning.drift.found import STORAGES, FoundCluster
 from ...planning.drift.storages import GuestOnStorage, future_row, guests_leaving_storage, unread_guests
 from ...planning.placement.cost import cost_of_copy
+from ...planning.placement.rate_limit import lowest_limit
 from ..changes import warnings_of
 from ..storage import zfs_storage
 from .debts import pause_flag
@@ -120,7 +121,10 @@ class StorageRemovalSteps:
                 self._reserve_space(step, decision.moves)
         step.what = _describe_departure(departure)
         step.needs = _required_allowances(departure)
-        cost = cost_of_copy(item.bytes, item.bytes if departure.stops else None, int(run.options.get("bwlimit") or 0))
+        state = run.seen.found.state
+        storages = filter(None, map(state.storage, (item.source, item.target)))
+        limit = lowest_limit("move", state.options, storages, run.options.get("bwlimit"))
+        cost = cost_of_copy(item.bytes, item.bytes if departure.stops else None, limit)
         step.seconds = cost.seconds
         step.downtime_s = cost.downtime_s
         return step

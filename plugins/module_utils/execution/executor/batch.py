@@ -4,10 +4,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import closing
 from dataclasses import dataclass, field, replace
+from functools import partial
 
+from ...api import read
 from ...api.errors import MobilityError, TransientError
 from ...api.session import Session
 from ...api.task_list import MIGRATIONS, cluster_tasks
@@ -21,7 +23,9 @@ from ...model.cluster.resources import Guest, Resources
 from ...model.moves.move import Mode, default_move_mode
 from ...model.state import ClusterState
 from ...model.verdicts.final_state import GuestStart
+from ...planning.placement.cost import expected_cost
 from ...planning.placement.moves import MoveBuilder, judge_cluster_scope
+from ...planning.placement.partners import Partners, find_partners
 from ...planning.placement.plan import Plan
 from ...planning.placement.policy import Policy
 from ...planning.placement.progress import DONE, initial_guest_states
@@ -43,10 +47,12 @@ from ..move.request import MoveRequest
 from ..move.targets import MoveContext
 from ..move.thin_space import ThinSpace, settle_thin_space
 from ..move.way import check_sync_and_storage_rights, put_discs_back, require_rights_for_way
-from .batch_result import MigrationOutcome, Result, combined_result, outcome_of_move
+from ..overrun import warn_of_long_step
+from ..power.left_off import note_left_off
+from .batch_result import MigrationOutcome, Result, combined_result, outcome_of_move, outcome_of_unmoved
 from .journal import UnsavedJournal
 from .other_runs import OtherRuns
-from .requested import RequestedMoves, require_followed_if_restarted
+from .requested import RequestedMoves, require_followed_if_restarted, warn_of_long_group
 from .selection import SelectedMoves
 from .state import RunState
 from .view import ClusterView
@@ -108,7 +114,7 @@ class _Batch:
     """One call of ``migrate``. One failure stops no other guest.
 
     :ivar fails_at_once: see :class:`RequestedMoves`.
-    :ivar pending: the guests that are not on a target yet, by VMID.
+    :ivar pending: the named guests that are not on a target yet, by VMID.
     :ivar outcomes: what has come of each guest, by VMID.
     """
 
@@ -122,6 +128,7 @@ class _Batch:
     fails_at_once: bool = False
     lenient: bool = False
     pending: dict[int, Guest] = field(default_factory=dict)
+    partners: Partners = field(default_factory=Partners)
     outcomes: dict[int, MigrationOutcome] = field(default_factory=dict)
     warnings: list[str] = field(default_factory=list)
     thin_space: ThinSpace = field(default_factory=ThinSpace)
@@ -129,6 +136,11 @@ class _Batch:
     @property
     def is_single(self) -> bool:
         return len(self.typed) == 1
+
+    @property
+    def moving(self) -> dict[int, Guest]:
+        """The guests that have yet to migrate, with the partners that HA takes along."""
+        return self.pending | self.partners.unnamed
 
     def run(self) -> list[MigrationOutcome]:
         """Move the guests, or only check the moves, and return their outcomes in the order of ``typed``."""
@@ -151,15 +163,28 @@ class _Batch:
                 self.outcomes[guest.vmid] = self._judge_without_moving(guest, self.request, MoveContext(None, seen))
             else:
                 self.pending[guest.vmid] = guest
-        if self.pending:
+        self.partners = self._read_partners(seen, set(vmids.values()))
+        if self.moving:
             self._move_pending(seen)
         else:
             self._take_closing_look()
+        for partner, named in self.partners.named_with.items():
+            self.outcomes[named].add_partner(self.outcomes[partner])
         return [unknown.get(name) or self.outcomes[vmids[name]] for name in self.typed]
 
     def completed(self, result: Result) -> Result:
         """Return the result with what concerns the call as a whole."""
         return self.thin_space.added_to(result | {"warnings": [*self.warnings, *result["warnings"]]})
+
+    def _read_partners(self, seen: Resources, named: Collection[int]) -> Partners:
+        """Return the partners of the named guests. The rules are only read if a partner can be concerned."""
+        managed = [guest for guest in seen.guests if guest.managed]
+        will_migrate = any(guest.vmid in self.pending for guest in managed)
+        may_be_late = any(guest.vmid in named for guest in managed) and not all(map(shows_no_move, managed))
+        if len(managed) < 2 or not (will_migrate or may_be_late):
+            return Partners()
+        rules = self.session.retry(partial(read.ha_rules, self.session))
+        return find_partners(rules, managed, named, self.pending, self.request.targets)
 
     def _is_settled(self, guest: Guest, seen: Resources) -> bool:
         """Return whether a guest is on a target, and no other task of this controller has yet to start it there."""
@@ -178,10 +203,17 @@ class _Batch:
         self.warnings += warnings
         if self.policy.max_down:
             # A container that is off for its move is waited for, unlike one that is down.
-            seen = InFlightReader(self.session).read(seen, (), own=self.pending).corrected(seen)
+            seen = InFlightReader(self.session).read(seen, (), own=self.moving).corrected(seen)
         state = self._read_shared_state(seen)
         guests = list(self.pending.values())
-        selection = SelectedMoves(state, guests, self.request, policy=self.policy, is_single=self.is_single)
+        selection = SelectedMoves(
+            state, guests, self.request, self.policy, is_single=self.is_single, partners=self.partners
+        )
+        for move in selection.plan.moves:
+            if move.guest in self.partners.unnamed:
+                self.outcomes[move.guest] = outcome_of_unmoved(
+                    self.partners.unnamed[move.guest], move.target, move.mode
+                )
         if self.request.stands_alone and not self.is_single:
             refusals = selection.read_option_refusals(self.session, seen)
             if refusals:
@@ -195,6 +227,16 @@ class _Batch:
                 found.as_dict() for found in judge_cluster_scope(state, self.policy.judge, nodes, guests)
             )
         self.report.findings(of_plan)
+        if not self.is_single:
+            warn_of_long_step(
+                self.session,
+                self.report,
+                selection.plan,
+                selection.plan.steps[0],
+                state,
+                self.policy,
+                self.request.timeout,
+            )
         if self.check:
             self._check_plan(selection, seen)
         else:
@@ -209,14 +251,12 @@ class _Batch:
         request = self.request
         if self.is_single or (request.preflight == "skip" and not request.eject):
             return ClusterState(nodes=seen.nodes, guests=seen.guests)
-        guests = self.pending.values()
-        with_ha = {guest.node for guest in guests if guest.managed}
+        guests = self.moving.values()
         with_template = {guest.node for guest in guests if guest.template}
-        # HA may take guests along, and a template may have linked clones.
+        # A template may have linked clones.
         vmids = {guest.vmid for guest in seen.guests if guest.node in with_template}
-        vmids |= {guest.vmid for guest in seen.guests if guest.managed and guest.node in with_ha}
         timed = self.check or any(map(request.may_restart, guests))
-        return snapshot_for_moves(self.session, seen, vmids.union(self.pending), request.targets, timed=timed)
+        return snapshot_for_moves(self.session, seen, vmids.union(self.moving), request.targets, timed=timed)
 
     def _refuse_all(self, refusals: Mapping[int, MobilityError]) -> None:
         """Give each pending guest an error, because the options do not work for some of them."""
@@ -224,18 +264,19 @@ class _Batch:
         for vmid, guest in self.pending.items():
             error = refusals.get(vmid) or type(first)(f"{guest.label} was not tried, because {first.message}")
             add_unmoved_guest_details(error, guest)
-            unmoved = MoveDecision(guest, self.request.targets[0], default_move_mode(guest, guest.running).value)
-            self.outcomes[vmid] = MigrationOutcome(outcome.initial_result(unmoved), error)
+            unmoved = outcome_of_unmoved(guest, self.request.targets[0], default_move_mode(guest, guest.running))
+            self.outcomes[vmid] = replace(unmoved, error=error)
             if vmid in refusals:
                 self.report.say(f"  {guest.label}  cannot be migrated: {error.message}", "red")
 
     def _check_plan(self, selection: SelectedMoves, seen: Resources) -> None:
         """Judge each move of the plan as if those before it had been made."""
         for move, request, around in selection.in_turn(seen):
-            found = self._judge_without_moving(self.pending[move.guest], request, around)
+            found = self._judge_without_moving(self.moving[move.guest], request, around)
             self.outcomes[move.guest] = found
             if found.error is None:
-                selection.arriving[move.guest] = found.result["target"]
+                for vmid in (move.guest, *self.partners.of(move.guest)):
+                    selection.arriving[vmid] = found.result["target"]
             elif not self.fails_at_once:
                 self.report.say(f"  {move.label}  cannot be migrated: {found.error.message}", "red")
         self._take_closing_look()
@@ -261,14 +302,22 @@ class _Batch:
         if decision.facts is None:
             self._check_adopted_move(decision, seen)
             return
-        require_budgets(seen, self.policy, decision.guest, Mode(decision.mode))
+        restarting = decision.restarting
+        require_budgets(seen, self.policy, decision.guest, [guest.vmid for guest in restarting])
         try:
             require_rights_for_way(self.session, decision.facts)
             check_sync_and_storage_rights(self.session, self.request, decision.facts)
         except MobilityError as error:
             raise outcome.add_guest_location(decision, error) from None
-        if decision.cost.seconds:
-            self.report.show([decision.cost.row(decision.guest, decision.guest.node, decision.target)])
+        if self.is_single and self.follows:
+            warn_of_long_group(self.session, self.report, decision, self.request.timeout)
+        unnamed = [move for move in decision.group if move.guest.vmid in self.partners.of(decision.guest.vmid)]
+        for move in (decision.facts, *unnamed):
+            if (cost := expected_cost(move)).seconds:
+                row = cost.row(move.guest, move.guest.node, decision.target)
+                self.report.show([row | {"restarting": [guest.label for guest in restarting]}])
+        for move in unnamed:
+            self.outcomes[move.guest.vmid] = outcome_of_unmoved(move.guest, decision.target, move.mode)
 
     def _check_adopted_move(self, decision: MoveDecision, seen: Resources) -> None:
         """Raise the error of a migration in progress that HA repeats, and that fails each time."""
@@ -310,9 +359,12 @@ class _Batch:
         self._take_closing_look()
         for entry in moves.state.entries.values():
             error = self.outcomes[entry.move.guest].error
-            if error is not None and entry.ran and entry.decided["mode"] != Mode.ONLINE.value:
+            mode = entry.decided.get("mode", entry.move.mode.value)
+            if error is not None and entry.ran and mode != Mode.ONLINE.value:
                 error.details["shut_down"] = error.setback.status != "running"
                 error.details["guest"] = entry.move.guest
+                if error.details["shut_down"]:
+                    note_left_off(self.session, entry.move.guest)
         for vmid, moving in moves.ejecting.items():
             error = self.outcomes[vmid].error
             if error is not None and error.setback.node == moving.source:
@@ -337,9 +389,11 @@ class _Batch:
             request=self.request,
             report=self.report,
             fails_at_once=self.fails_at_once,
-            ran={vmid for vmid, guest in self.pending.items() if guest.status == "running"},
+            is_single=self.is_single,
+            ran={vmid for vmid, guest in self.moving.items() if guest.status == "running"},
+            unnamed=self.partners.unnamed.keys(),
             # The shared snapshot cannot say whether a task still runs when the guest's turn has come.
-            read_apart={vmid for vmid in self.pending if self.is_single or before.tasks_of(vmid)},
+            read_apart={vmid for vmid in self.moving if self.is_single or before.tasks_of(vmid)},
             follows=self.follows,
         )
 
@@ -373,7 +427,7 @@ class _Batch:
     def _take_closing_look(self) -> None:
         """Correct the outcomes by one last reading. A call that had nothing to do needs none."""
         has_failed = any(found.error for found in self.outcomes.values())
-        if not (self.pending or has_failed or self.session.written.made):
+        if not (self.moving or has_failed or self.session.written.made):
             return
         starts = [found.start for found in self.outcomes.values() if found.start is not None]
         ends, warnings = close_run(self.session, starts)

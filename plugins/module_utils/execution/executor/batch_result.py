@@ -9,13 +9,17 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from ...api.errors import MobilityError, TaskFailed
+from ...model.cluster.resources import Guest
+from ...model.moves.move import Mode
 from ...model.verdicts.final_state import End, GuestEnd, GuestStart
 from ...planning.placement.progress import DONE, DrainMove
+from ...work.report import label_of
 from ..guest.closing import add_end_to_error, failed_guest_error
 from ..move import outcome
 from ..move.prepare import MoveDecision
 
 Result = dict[str, Any]
+_OF_PARTNER = ("source", "target", "node", "status", "mode", "moved", "downtime_ms")
 
 
 @dataclass(slots=True)
@@ -23,11 +27,13 @@ class MigrationOutcome:
     """What has come of one guest.
 
     :ivar start: what the closing look compares the guest with; None if it needs none.
+    :ivar is_elsewhere: whether the guest had arrived, and has left its target since.
     """
 
     result: Result = field(default_factory=dict)
     error: MobilityError | None = None
     start: GuestStart | None = None
+    is_elsewhere: bool = False
 
     def add_end(self, start: GuestStart, end: GuestEnd, warnings: Sequence[str]) -> None:
         """Correct the outcome by the closing look. That of the move only adds the cause."""
@@ -38,6 +44,26 @@ class MigrationOutcome:
             self.error = failed_guest_error(end, self.result, warnings)
             if end.end is End.ELSEWHERE:
                 self.result["moved"] = False
+                self.is_elsewhere = True
+
+    def add_partner(self, partner: MigrationOutcome) -> None:
+        """List a partner that the task does not name. If it has not arrived as it was, neither has this guest."""
+        row = {**partner.result["guest"], **{key: partner.result[key] for key in _OF_PARTNER}}
+        self.result["partners"] = [*self.result.get("partners", ()), row]
+        was_taken = partner.result["changed"]
+        self.result["changed"] = bool(self.result.get("changed") or was_taken)
+        self.result["warnings"] = [*self.result.get("warnings", ()), *partner.result["warnings"]]
+        self.result["lost"] = [*self.result.get("lost", ()), *partner.result["lost"]]
+        # HA takes the whole group elsewhere if a partner does not start.
+        if partner.error is not None and (self.error is None or self.is_elsewhere):
+            facts = {key: self.result[key] for key in ("changed", "moved", "node", "status", "lock")}
+            label, node = label_of(self.result["guest"]), self.result["node"]
+            message = f"{label} is on {node}, but its HA partner has failed. {partner.error.message}"
+            self.error = type(partner.error)(message, guest=self.result["guest"]["vmid"], leftovers=[], **facts)
+        elif partner.error is not None and self.error is not None and was_taken:
+            self.error.message += f" {partner.error.message}"
+        if self.error is not None:
+            self.error.details["partners"] = self.result["partners"]
 
     def as_row(self) -> Result:
         """Return the guest's entry in the result of several."""
@@ -49,6 +75,11 @@ class MigrationOutcome:
         if self.error.setback.findings:
             row["findings"] = list(self.error.setback.findings)
         return row
+
+
+def outcome_of_unmoved(guest: Guest, target: str, mode: Mode) -> MigrationOutcome:
+    """Return the outcome of a guest that was not judged by itself, and has not migrated."""
+    return MigrationOutcome(outcome.initial_result(MoveDecision(guest, target, mode.value)))
 
 
 def outcome_of_move(entry: DrainMove, start: GuestStart, targets: tuple[str, ...]) -> MigrationOutcome:

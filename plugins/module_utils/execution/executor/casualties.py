@@ -47,7 +47,13 @@ class Casualties:
     def note_failure(self, entry: DrainMove, error: MobilityError) -> None:
         """Count an attempt that has disturbed its guest. A run that resumes counts from zero."""
         # Deaths have their own limit, and one busy VM says nothing about the next.
-        if isinstance(error, TaskFailed) and error.setback.converged and not error.setback.died:
+        # A group counts once.
+        if (
+            not entry.move.along
+            and isinstance(error, TaskFailed)
+            and error.setback.converged
+            and not error.setback.died
+        ):
             self._failures.setdefault(entry.target, {})[entry.move.id] = error.message
 
     @property

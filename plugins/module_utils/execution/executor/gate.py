@@ -16,7 +16,7 @@ from ...model.cluster.resources import Guest
 from ...model.moves.in_flight import MovesInFlight
 from ...model.moves.move import Mode
 from ...planning.placement.moves import find_mode
-from ...planning.placement.plan import Fate
+from ...planning.placement.plan import Fate, Move
 from ...planning.placement.policy import Pinned
 from ...work.claims import Claims
 from ..move.admission import (
@@ -35,6 +35,7 @@ from ..move.prepare import MoveDecision, decide_move
 from ..move.request import MoveRequest
 from ..move.same_move import SameMoves
 from ..move.targets import MoveContext
+from .groups import Groups
 from .state import RunState
 from .view import ClusterView
 
@@ -65,6 +66,7 @@ class MoveGate:
 
     state: RunState
     view: ClusterView
+    groups: Groups
     request: MoveRequest
     exact: bool = False
     read_apart: Collection[int] = ()
@@ -139,7 +141,15 @@ class MoveGate:
         """Raise :class:`Blocked` if the move exceeds a budget even when all other moves have ended."""
         ran = {entry.move.guest for entry in self.state.entries.values() if entry.ran or entry.move.along}
         seen = replace(others, landed=others.landed | ran).corrected(self.view.seen())
-        require_budgets(seen, self.view.policy, guest, find_mode(guest, self.request.mode, guest.running))
+        restarting = [move.guest for move in self._partners(guest) if move.mode is Mode.RESTART]
+        if find_mode(guest, self.request.mode, guest.running) is Mode.RESTART:
+            restarting.append(guest.vmid)
+        require_budgets(seen, self.view.policy, guest, restarting)
+
+    def _partners(self, guest: Guest) -> list[Move]:
+        """Return the planned moves of the guests that HA takes along."""
+        entry = self.state.of_guest(guest.vmid)
+        return [partner.move for partner in self.groups.partners(entry)] if entry is not None else []
 
     def _require_budgets(self, guest: Guest, going: Collection[MoveHandle], others: MovesInFlight) -> None:
         """Raise :class:`MustWait` or :class:`OverBudget` if the move would exceed a budget now."""
@@ -188,7 +198,7 @@ class MoveGate:
                 following=following,
                 others=others,
                 timed=bool(others.moves) and self.request.may_restart(guest),
-                is_only_move=len(self.state.entries) == 1,
+                is_only_move=len(self.state.entries) == 1 + len(self._partners(guest)),
             )
         entry = self.state.of_guest(guest.vmid)
         return replace(
@@ -205,11 +215,10 @@ class MoveGate:
         if entry is None:
             return self.request
         move = entry.move
-        partners = [item.move for item in self.state.entries.values() if item.move.along == guest.vmid]
         return replace(
             self.request,
             mode=Mode.RESTART.value if move.restarts_vm else self.request.mode,
-            eject=any(item.discs for item in (move, *partners)),
+            eject=any(item.discs for item in (move, *self._partners(guest))),
             same_pool=bool(move.storage_map) and self.view.policy.pinned is Pinned.AUTO,
         )
 

@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from ...model.moves.move import Mode
 from ...planning.placement.home import Homes
 from ...planning.placement.progress import ALONG, FAILED, MOVING, DrainMove
+from .groups import Groups
 from .state import RunState
 from .view import ClusterView
 
@@ -22,6 +23,7 @@ class HomeTurns:
 
     state: RunState
     view: ClusterView
+    groups: Groups
     _booted_at: dict[int, float] = field(default_factory=dict)
 
     def note_start(self, entry: DrainMove) -> None:
@@ -30,9 +32,9 @@ class HomeTurns:
 
     def awaited_by(self, entry: DrainMove) -> DrainMove | None:
         """Return the move of a guest of another home that is down, if this move would take a guest down too."""
-        restarts = [item for item in self.state.entries.values() if item.move.mode is Mode.RESTART]
-        if not any(item is entry or item.move.along == entry.move.guest for item in restarts):
+        if not self.groups.restarting(entry):
             return None
+        restarts = (item for item in self.state.entries.values() if item.move.mode is Mode.RESTART)
         others = (item for item in restarts if self._home_of(item) != self._home_of(entry))
         return next(filter(self._is_down, others), None)
 
@@ -53,8 +55,7 @@ class HomeTurns:
         if self._is_booting(entry):
             return True
         if entry.stage == ALONG:
-            leader = self.state.of_guest(entry.move.along or 0)
-            return leader is not None and leader.asked
+            return any(member.stage == MOVING for member in self.groups.partners(entry))
         if entry.stage == FAILED and entry.started:
             guest = self.view.guest(entry.move.guest)
             fails_proof = entry.error is not None and bool(entry.error.setback.proof)

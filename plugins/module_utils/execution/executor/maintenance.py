@@ -54,6 +54,7 @@ class MaintenanceRequest:
     """What to switch, and how long to wait.
 
     :ivar timeout: the time limit in seconds; 0 for none.
+    :ivar timeout_option: the option that sets it.
     :ivar restart_follows: whether to wait also until the HA manager has read the mode, which a node overwrites when it
         shuts down.
     :ivar asked_before: whether an earlier call of the same work has asked for the switch, so that this call may take it
@@ -70,6 +71,7 @@ class MaintenanceRequest:
     active: bool
     wait: bool = True
     timeout: float = 1800.0
+    timeout_option: str = "maintenance_timeout"
     restart_follows: bool = False
     asked_before: bool = False
     accepts_deaths: bool = False
@@ -108,6 +110,7 @@ def run(
         try:
             now = _await_switch(session, request, until, moves)
         except TimedOut as error:
+            error.message += f" To wait longer, raise {request.timeout_option}."
             error.details |= {"changed": needed, "moves": [move.as_row() for move in moves.moves.values()]}
             raise
     failure = moves.why_to_give_up
@@ -230,7 +233,7 @@ def _read_initial_state(session: Session, request: MaintenanceRequest, until: fl
     if seen is None:
         raise TimedOut(
             f"The HA manager does not know {request.node} yet: check that pve-ha-lrm is running there, and that the"
-            " cluster has an HA master.",
+            f" cluster has an HA master. To wait longer, raise {request.timeout_option}.",
             node=request.node,
         )
     return seen

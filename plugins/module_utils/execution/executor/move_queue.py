@@ -15,11 +15,11 @@ from typing import NamedTuple
 from ...common.grouped import group_by_key
 from ...model.moves.move import Mode
 from ...planning.placement.plan import ParallelLimits
-from ...planning.placement.progress import ALONG, DONE, MOVING, DrainMove
+from ...planning.placement.progress import DrainMove
 from ..move.follow import MoveFollower
+from .groups import Groups
 from .second_attempts import SecondAttempts
 from .state import RunState
-from .trial import held_by_first_restart
 from .view import ClusterView
 
 HA_WORKERS = 4
@@ -97,6 +97,7 @@ class MoveQueue:
 
     state: RunState
     view: ClusterView
+    groups: Groups
     limits: ParallelLimits
     order: tuple[int, ...] = ()
     joins_maintenance: Callable[[], bool] = bool
@@ -120,7 +121,7 @@ class MoveQueue:
         :param going: the running moves, by move ID.
         :param tried: the IDs of the moves that are not to be chosen again.
         """
-        passed_over = held_by_first_restart(self.state).union(tried)
+        passed_over = self.groups.held_back().union(tried)
         waiting = [
             entry
             for entry in self._waiting_in_order(going)
@@ -129,9 +130,8 @@ class MoveQueue:
         if not waiting:
             return None
         places = self._slots_used_by(going.values())
-        partners = Counter(entry.move.along for entry in self.state.entries.values() if entry.stage == ALONG)
         for entry in waiting:
-            if free := self._free_targets(entry, partners[entry.move.guest], places, going):
+            if free := self._free_targets(entry, len(self.groups.partners(entry)), places, going):
                 return entry, free
         return None
 
@@ -193,19 +193,9 @@ class MoveQueue:
         workers = options.max_workers if options is not None else HA_WORKERS
         holding = (item.moving for item in going if not item.landed or item.holds_guest_off)
         moves = [MoveRoute(moving.source, moving.target, moving.ha) for moving in holding]
-        moves += self._partners_on_their_way()
+        moves += [MoveRoute(source, target, ha=True) for source, target in self.groups.unfollowed()]
         queue = QUEUE if self._moves_work or self.joins_maintenance() else 1
         return MoveSlots(self.limits, max(1, workers), moves, queue=queue)
-
-    def _partners_on_their_way(self) -> list[MoveRoute]:
-        """Return the moves that HA has added to the requested ones, and that have not arrived yet.
-
-        Only the latest move of a guest counts, or a group that has come back would wait for its own slots.
-        """
-        entries = {entry.move.guest: entry for entry in self.state.entries.values()}.values()
-        sent = {entry.move.guest: entry.target for entry in entries if entry.asked and entry.stage in (MOVING, DONE)}
-        partners = (entry.move for entry in entries if entry.stage == ALONG)
-        return [MoveRoute(move.source, sent[move.along], ha=True) for move in partners if move.along in sent]
 
     @property
     def _moves_work(self) -> bool:

@@ -58,7 +58,9 @@ from ..power.booting import why_not_ready
 from ..power.debts import is_owed_after_migration
 from ..power.owed import OwedStarts
 from .casualties import Casualties
+from .dead_sources import DeadSources
 from .gate import MoveGate, OverBudget, shorten_refusal
+from .groups import Groups
 from .home_turns import HomeTurns
 from .move_queue import MoveQueue
 from .other_runs import OtherRuns
@@ -77,8 +79,6 @@ LOG_EVERY = 20.0
 """Seconds after which the log of a move is read again. The status of the tasks is read for all moves at once."""
 FIRST_LOG = 8.0
 """Seconds after which the log of a move is read for the first time. Before that, it shows no progress."""
-COMES_ALONG = 180.0
-"""Seconds within which the HA manager takes a guest along, after the move of the guest that it follows has ended."""
 
 
 @dataclass(slots=True)
@@ -106,26 +106,31 @@ class StepMoves:
     maintenance_follows: bool = False
     tried_qemu: TriedQemu = field(default_factory=TriedQemu)
     group: WorkGroup[int, MoveFollower] = field(init=False)
+    groups: Groups = field(init=False)
     queue: MoveQueue = field(init=False)
     replicas: ReplicaUpdates = field(init=False)
     casualties: Casualties = field(init=False)
+    dead_sources: DeadSources = field(init=False)
     trial: QemuTrial = field(init=False)
     gate: MoveGate = field(init=False)
     turns: HomeTurns = field(init=False)
     ejecting: dict[int, MoveHandle] = field(default_factory=dict)
     _news: list[Row] = field(default_factory=list)
     _durations: list[float] = field(default_factory=list)
-    _led_since: dict[int, float] = field(default_factory=dict)
     _overtaken: Counter[int] = field(default_factory=Counter)
     _notices: dict[int, WaitNotice] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
-        self.queue = MoveQueue(state=self.state, view=self.view, limits=self.limits, order=self.order)
+        self.groups = Groups(self.state, self.view)
+        self.queue = MoveQueue(
+            state=self.state, view=self.view, groups=self.groups, limits=self.limits, order=self.order
+        )
         self.group = WorkGroup(self.session.clock)
         self.casualties = Casualties(self.state, self.view, accepts_deaths=LIVE_MOVES_KILL in self.request.accept)
+        self.dead_sources = DeadSources(self.state, self.view)
         self.trial = QemuTrial(self.state, self.view, self.tried_qemu)
-        self.gate = MoveGate(self.state, self.view, self.request)
-        self.turns = HomeTurns(self.state, self.view)
+        self.gate = MoveGate(self.state, self.view, self.groups, self.request)
+        self.turns = HomeTurns(self.state, self.view, self.groups)
         self.replicas = ReplicaUpdates(
             session=self.session,
             state=self.state,
@@ -152,6 +157,7 @@ class StepMoves:
                     moving.asked_at = 0.0
                     moving.calm_since = moving.still_since = moving.master_seen = None
                 self.group.items[entry.move.id] = self._make_follower(moving)
+                self.groups.note_request(entry, moving)
 
     def _arrived_and_stopped_by_owner(self, entry: DrainMove) -> Guest | None:
         """Return the guest of an interrupted restart migration if following that would start it against their wish."""
@@ -195,6 +201,7 @@ class StepMoves:
 
         :raises Conflict: another run or user moves guests off the same nodes, or has taken this work over.
         """
+        self._give_up_on_dead_sources()
         self._watch_other_runs()
         self._poll_followers()
         self.replicas.poll()
@@ -258,6 +265,7 @@ class StepMoves:
         elif isinstance(error, NotOwner):
             raise error
         elif error is not None:
+            self.groups.note_failure(entry)
             if self._was_overtaken(entry, follower.moving, error):
                 self._overtaken[entry.move.id] += 1
                 self.state.change(entry, stage=WAITING, handle=None, asked=False)
@@ -272,6 +280,8 @@ class StepMoves:
             row = outcome.success_values(follower)
             if follower.went_live:
                 row["qemu"] = self.trial.version_of(follower.moving.target)
+            if entry.move.along:
+                row |= {"along": entry.move.along, "adopted": False}
             self._durations.append(row["duration_s"])
             self._record_arrival(entry, {**row, "state": "moved", "ran": follower.moving.ran})
 
@@ -420,23 +430,28 @@ class StepMoves:
     # ------------------------------------------------------------ guests that others move
 
     def _poll_partners(self) -> None:
-        """Check whether guests that HA takes along with another have arrived, and queue those left behind."""
-        now = self.session.clock.monotonic()
-        for entry in self.state.entries.values():
-            if entry.stage != ALONG:
-                continue
+        """Follow the partners that HA has taken along, and decide on those that it has not."""
+        for entry, moving in self.groups.take_started():
+            self._follow(entry, moving)
+        for entry in self.groups.unexpected():
             guest = self.view.guest(entry.move.guest)
             if guest is None or (guest.node != entry.move.source and shows_no_move(guest)):
                 target = guest.node if guest is not None else entry.move.target
                 row = {"state": "moved", "target": target, "ha": True, "along": entry.move.along}
                 self._found_elsewhere(entry, guest, row)
+            elif self.groups.is_led(entry):
                 continue
-            leader = self.state.of_guest(entry.move.along) if entry.move.along is not None else None
-            if leader is not None and leader.open:
-                continue
-            if now - self._led_since.setdefault(entry.move.id, now) > COMES_ALONG:
-                # The guest was not taken along after all, so its move is requested like any other.
+            elif shows_no_move(guest) and (failed := self.groups.failed_partner(entry)):
+                self._give_up(entry, f"{guest.label} only migrates together with {failed.move.label}, which has not.")
+            elif self.groups.is_overdue(entry):
                 entry.stage = WAITING
+
+    def _give_up_on_dead_sources(self) -> None:
+        """End the moves of the guests whose node has failed. Nothing is started: a silent node may still run them."""
+        for entry, why in self.dead_sources.lost_moves():
+            if self.group.items.pop(entry.move.id, None):
+                self.gate.claims.drop(entry.move.guest)
+            self._give_up(entry, why)
 
     # ------------------------------------------------------------ beginning
 
@@ -510,7 +525,7 @@ class StepMoves:
             if not trial.harm:
                 self.trial.note_passed(trial)
         closed, ended = self.casualties.closed, self.casualties.end_of_live_moves
-        is_new_restart = entry.move.mode is Mode.RESTART and not entry.asked and not entry.started
+        is_new_restart = bool(self.groups.restarting(entry)) and not entry.asked and not entry.started
         if self.casualties.gives_up and not entry.asked:
             self._give_up(entry, next(iter(entry.failed.values()), f"{guest.label} was not tried: {GIVEN_UP}."))
         elif ended and guest.type == "qemu" and guest.running and shows_no_move(guest):
@@ -556,8 +571,8 @@ class StepMoves:
             if moving.discs:
                 self.ejecting[moving.vmid] = moving
             try:
-                for partner in self.state.entries.values():
-                    if partner.stage == ALONG and partner.move.along == moving.vmid:
+                for partner in self.groups.partners(entry):
+                    if partner.stage == ALONG:
                         ejected = take_out(self.session, partner.guest, partner.move.discs)
                         report_ejected(self.report, partner.guest, ejected, is_recorded=self.lease is not None)
                 start_move(self.session, self.request, moving, decision.known, decision.partners)
@@ -566,6 +581,10 @@ class StepMoves:
             except MobilityError as error:
                 return self._handle_failed_request(entry, decision, error)
             report_ejected(self.report, moving.guest, moving.discs, is_recorded=self.lease is not None)
+        self._follow(entry, moving)
+        self.groups.note_request(entry, moving)
+
+    def _follow(self, entry: DrainMove, moving: MoveHandle) -> None:
         self._notices.pop(entry.move.id, None)
         entry.started = True
         entry.ran |= moving.ran
@@ -618,7 +637,7 @@ class StepMoves:
         return TimedOut(
             f"The work on {where} did not end within {timeout:g} s, with"
             f" {format_count(len(self.followers), 'migration')}"
-            f" still in progress and {left} not started. Run this again to resume.",
+            f" still in progress and {left} not started. Run this again to resume, or raise timeout.",
             journal=str(self.state.journal.path),
         )
 

@@ -12,6 +12,7 @@ from ...api.session import Session
 from ...checks.finding import Finding
 from ...checks.locks import check_guest_lock
 from ...checks.options import refused_option_finding, still_running_finding
+from ...checks.partners import partner_moves
 from ...common.ignoring import ignoring
 from ...common.quantity import format_count, format_short_list, singular_or_plural
 from ...inputs.guests import select_guests, single_guests
@@ -22,6 +23,7 @@ from ...model.state import ClusterState
 from ...planning.placement.estimate import Rates, estimate_move, total
 from ...planning.placement.moves import MoveBuilder, find_guest, find_mode, find_node
 from ...planning.placement.options import Options
+from ...planning.placement.partners import find_partners
 from ...planning.preflight import PreflightVerdict, TargetProposal
 from ..move.policy import parse_move_policy
 from ..move.prepare import read_precondition
@@ -66,19 +68,26 @@ def check_moves(
     # Of earlier migrations, migrate only reads those of its own guests.
     state = replace(state, history=tuple(move for move in state.history if move.vmid in pending) or state.history)
     policy = replace(parse_move_policy({}, parallel_in_all=True), judge=options, to=nodes)
-    selection = SelectedMoves(state, list(pending.values()), request, policy=policy, is_single=len(guests) == 1)
+    elsewhere = (guest for guest in state.guests if guest.node not in nodes)
+    partners = find_partners(state.ha_rules, elsewhere, pending, pending, nodes)
+    selection = SelectedMoves(
+        state, list(pending.values()), request, policy, is_single=len(guests) == 1, partners=partners
+    )
     rates = Rates.of(state, options.thresholds)
     findings, proposals = selection.findings(), []
     for move, own_request, around in selection.in_turn(Resources(nodes=state.nodes, guests=state.guests)):
         facts, found = _judge_guest(selection, pending[move.guest], own_request, around, session)
         findings += found
-        if not options.blocking(found):
-            selection.arriving[move.guest] = facts.target.name
-        proposals.append(TargetProposal(facts.guest, selection.arriving.get(move.guest), estimate_move(facts, rates)))
+        along = (item for item in partner_moves(facts) if partners.named_with.get(item.guest.vmid) == move.guest)
+        for member in (facts, *along):
+            if not options.blocking(found):
+                selection.arriving[member.guest.vmid] = facts.target.name
+            target = selection.arriving.get(member.guest.vmid)
+            proposals.append(TargetProposal(member.guest, target, estimate_move(member, rates)))
     estimate = proposals[0].estimate
     if len(proposals) > 1:
         estimate = total((item.estimate for item in proposals), selection.plan.steps[0].seconds)
-    proposals.sort(key=lambda item: item.guest.vmid)
+    proposals.sort(key=lambda item: (item.guest.vmid not in pending, item.guest.vmid))
     verdict = PreflightVerdict(_title(selection), (), tuple(proposals), estimate=estimate, accept=options.accept)
     return verdict.with_more([*findings, *unsettled])
 

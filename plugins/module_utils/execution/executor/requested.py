@@ -27,10 +27,11 @@ from ...model.cluster.resources import Guest
 from ...model.moves.move import MoveFacts
 from ...model.replication.jobs import ReplicationJob
 from ...model.state import ClusterState
+from ...planning.placement.cost import expected_cost
 from ...planning.placement.progress import SYNCING, WAITING, DrainMove
 from ...work.engine import OUTAGE, WaitNotice
 from ...work.record import Lease
-from ...work.report import Row
+from ...work.report import Report, Row
 from ..guest.paused import note_running_guests
 from ..move import outcome, sync
 from ..move.follow import MoveFollower
@@ -39,6 +40,7 @@ from ..move.prepare import MoveDecision, add_unmoved_guest_details
 from ..move.restart import make_follower
 from ..move.start import restarting_with_vm
 from ..move.way import require_rights_for_way
+from ..overrun import warn_of_overrun
 from ..power.booting import why_not_ready
 from ..power.owed import OwedStarts
 from .gate import MoveGate
@@ -53,6 +55,12 @@ def require_followed_if_restarted(moving: MoveHandle, *, follows: bool) -> None:
     """Raise :class:`Unsupported` if nobody would start the guest after its migration."""
     if moving.restarted_by_us and not follows:
         raise Unsupported(f"{moving.label} has to be started after its migration, so mode restart needs wait: true.")
+
+
+def warn_of_long_group(session: Session, report: Report, decision: MoveDecision, timeout: float) -> None:
+    """Warn if the only migration of a call, or that of a partner, is expected to outlast the task."""
+    cost = max(map(expected_cost, decision.group), key=lambda item: item.seconds)
+    warn_of_overrun(session, report, f"The migration of {decision.guest.label}", cost.seconds, timeout, cost.limit)
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,7 +85,9 @@ class RequestedMoves(StepMoves):
     """The moves of one call of ``migrate``. No plan has judged them, so nothing is written before a move is admitted.
 
     :ivar fails_at_once: whether the call names one guest. Its first failure is then the answer.
+    :ivar is_single: whether no plan has estimated the moves, because the guest is only read in its turn.
     :ivar ran: the guests that ran before their move, at first by the list of guests.
+    :ivar unnamed: the partners that the call does not name. They are not tried again by themselves.
     :ivar read_apart: see :class:`MoveGate`.
     :ivar follows: whether the moves are followed to their end.
     :ivar note: the note of the guests that ran before the first move.
@@ -85,7 +95,9 @@ class RequestedMoves(StepMoves):
     """
 
     fails_at_once: bool = False
+    is_single: bool = False
     ran: set[int] = field(default_factory=set)
+    unnamed: Collection[int] = ()
     read_apart: Collection[int] = ()
     follows: bool = True
     note: Lease | None = None
@@ -98,7 +110,13 @@ class RequestedMoves(StepMoves):
     def __post_init__(self) -> None:
         super().__post_init__()
         self.gate = MoveGate(
-            self.state, self.view, self.request, exact=True, read_apart=self.read_apart, follows=self.follows
+            self.state,
+            self.view,
+            self.groups,
+            self.request,
+            exact=True,
+            read_apart=self.read_apart,
+            follows=self.follows,
         )
         self.queue.second_attempts.may_help = not self.fails_at_once
 
@@ -178,6 +196,8 @@ class RequestedMoves(StepMoves):
             # The list of guests lags. A guest that is off after a wait may have died in it.
             self.ran.discard(guest.vmid)
         if facts is not None:
+            if self.is_single and self.follows and guest.vmid not in self._admitted:
+                warn_of_long_group(self.session, self.report, decision, self.request.timeout)
             self.judged_by = facts.state
             self._admitted[guest.vmid] = _Admitted(moving, decision.partners, is_replicated=bool(facts.replication))
         self.report.findings(entry.decided["findings"])
@@ -294,6 +314,8 @@ class RequestedMoves(StepMoves):
         return LOCK_IS_TAKEN in error.message and attempts < ATTEMPTS and not error.setback.left_off
 
     def _handle_failure(self, entry: DrainMove, error: MobilityError, targets: tuple[str, ...] = ()) -> None:
+        if entry.move.guest in self.unnamed:
+            error.details["retry"] = False
         if self.fails_at_once:
             self._fail(entry, error)
         else:

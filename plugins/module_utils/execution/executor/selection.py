@@ -14,6 +14,8 @@ from ...common.ignoring import log_ignored
 from ...model.cluster.resources import Guest, Resources
 from ...model.moves.move import Mode
 from ...model.state import ClusterState
+from ...planning.placement.ha_limits import ignored_limit_findings
+from ...planning.placement.partners import Partners
 from ...planning.placement.plan import Move, Plan
 from ...planning.placement.plan_findings import plan_findings
 from ...planning.placement.policy import Policy
@@ -37,26 +39,33 @@ class SelectedMoves:
     request: MoveRequest
     policy: Policy
     is_single: bool
+    partners: Partners
     plan: Plan = field(init=False)
     arriving: dict[int, str] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
         restart = self.request.mode == Mode.RESTART.value
-        self.plan = plan_spread(self.state, self.guests, self.policy, restart=restart, in_order=self.is_single)
+        guests, leaders = [*self.guests, *self.partners.unnamed.values()], self.partners.leaders
+        self.plan = plan_spread(self.state, guests, self.policy, leaders, restart=restart, in_order=self.is_single)
 
     def findings(self) -> list[Finding]:
-        """Return the findings about the plan as a whole. A single move has them among its own."""
+        """Return the findings about the plan as a whole. A single move has those about its copy among its own."""
         if self.is_single:
-            return []
+            return ignored_limit_findings(self.plan.moves, self.state, self.policy)
         return plan_findings(self.plan, self.plan.moves, self.state, self.policy)
 
     def in_turn(self, seen: Resources) -> Iterator[tuple[Move, MoveRequest, MoveContext]]:
-        """Yield each move with what judges it as if those in ``arriving`` had been made."""
+        """Yield each move with what judges it as if those in ``arriving`` had been made.
+
+        A partner that the task does not name is judged with the guest that takes it along.
+        """
         following = {move.guest: move.target for move in self.plan.moves}
         around = MoveContext(self.state, seen, self.arriving, judge=self.policy.judge, following=following)
         if self.is_single:
             around = MoveContext(None, seen, judge=self.policy.judge, timed=True, is_only_move=True)
         for move in self.plan.moves:
+            if move.along and move.guest in self.partners.unnamed:
+                continue
             yield move, replace(self.request, guest=str(move.guest), targets=(move.target, *move.others)), around
 
     def option_refusal(self, guest: Guest) -> MobilityError | None:

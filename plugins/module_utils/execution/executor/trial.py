@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Lets the first of a risky kind of migration go alone, so that a fault which all guests share costs one of them.
 
-That is the first live migration to a new version of QEMU, and the first restart migration.
+That is the first live migration to a new version of QEMU, and the first restart migration. For that, see ``groups``.
 """
 
 from __future__ import annotations
@@ -86,16 +86,6 @@ class QemuTrial:
         """Return whether the survival time has passed since the move was first seen as arrived."""
         now = self.view.session.clock.monotonic()
         return now - self._arrived_at.setdefault(entry.move.id, now) >= SURVIVAL_S
-
-
-def held_by_first_restart(state: RunState) -> set[int]:
-    """Return the IDs of the restart migrations that wait for the first one. A VM proves nothing for containers."""
-    restarts = [entry for entry in state.entries.values() if entry.move.mode is Mode.RESTART]
-    proven_types = {entry.move.type for entry in restarts if entry.row.get("ran") and not entry.harm}
-    unproven = [entry for entry in restarts if entry.open and entry.move.type not in proven_types]
-    if all(entry.handle is None for entry in unproven):
-        return set()
-    return {entry.move.id for entry in unproven if entry.handle is None}
 
 
 def off_after_restart(state: RunState, view: ClusterView) -> DrainMove | None:

@@ -4,12 +4,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
 from ...api.errors import Blocked
 from ...model.cluster.resources import Guest, Resources
-from ...model.moves.move import Mode
 from ...planning.placement.budgets import budget_refusals, budgets_of
 from ...planning.placement.policy import Policy
 from ...planning.placement.progress import ALONG, DrainMove
@@ -64,12 +63,12 @@ def find_exceeded_budget(
     return None
 
 
-def require_budgets(seen: Resources, policy: Policy, guest: Guest, mode: Mode) -> None:
+def require_budgets(seen: Resources, policy: Policy, guest: Guest, restarting: Sequence[int]) -> None:
     """Refuse a move that the disruption budgets can never allow.
 
+    :param restarting: the VMIDs of the guests that are shut down for it: the guest, its partners, or none.
     :raises Blocked: a container may not be down for its move, or ``max_down`` names a tag that no guest has.
     """
-    restarting = [guest.vmid] if mode is Mode.RESTART else []
     problem = next(iter(budget_refusals(seen.guests, policy, [restarting])), None)
     if problem is not None:
         raise Blocked(f"{guest.label} was not migrated. {problem}")

@@ -22,7 +22,7 @@ from ...api.task_list import (
 )
 from ...api.upid import Upid
 from ...checks.ha import stuck_manager_finding
-from ...checks.locks import lock_remedy, stale_lock_remedy
+from ...checks.locks import lock_remedy
 from ...checks.tasks import lock_holder
 from ...common.ignoring import ignoring, log_ignored
 from ...model.cluster.resources import Guest, Resources
@@ -30,6 +30,7 @@ from ...model.ha.manager import MOVING, RECOVERING, HaStatus
 from ...model.ha.timing import HA_ACTS_S, HA_ROUND_S
 from ...model.moves.move import default_move_mode
 from ...work.engine import wait
+from ..guest.stale_lock import read_stale_lock_remedy
 from ..locate import find_guest, is_node_offline, read_resources
 from ..rights import read_rights
 from .handle import MoveHandle
@@ -65,7 +66,7 @@ def find_move(session: Session, guest: Guest) -> tuple[Guest, MoveHandle | None]
         seen = f"the user can see no running migration task (Sys.Audit on /nodes/{guest.node} shows all)"
     raise Locked(
         f"{guest.label} on {guest.node} is locked (migrate), but {seen}. Check that no other node runs it, then"
-        f" {stale_lock_remedy(now, 'migrate')}.",
+        f" {read_stale_lock_remedy(session, now)}.",
     )
 
 
@@ -104,8 +105,13 @@ def locked_error(session: Session, guest: Guest, lock: str) -> Locked:
     holder = None
     with ignoring(ApiError):
         holder = lock_holder(newest_tasks(session, guest.node).as_running_tasks(), replace(guest, lock=lock))
+    remedy = lock_remedy(guest, lock, holder)
+    if holder is None and lock == "migrate":
+        remedy = (
+            f"wait until its migration has finished, or {read_stale_lock_remedy(session, replace(guest, lock=lock))}"
+        )
     return Locked(
-        f"{guest.label} on {guest.node} is locked ({lock}): {lock_remedy(guest, lock, holder)}.",
+        f"{guest.label} on {guest.node} is locked ({lock}): {remedy}.",
         task=holder.upid if holder is not None else None,
         lock=lock,
     )

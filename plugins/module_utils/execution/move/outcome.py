@@ -69,6 +69,7 @@ def initial_result(decision: MoveDecision) -> dict[str, Any]:
         "rate_bytes_s": None,
         "warnings": [],
         "ejected": dict(moving.discs) if moving is not None else {},
+        "partners": [],
         "findings": [finding.as_dict() for finding in decision.findings],
         "diff": {"before": {"node": guest.node}, "after": {"node": decision.target}},
     }
@@ -303,7 +304,7 @@ def handle_timeout(follower: MoveObserver, timeout: float, cancel: bool) -> None
         where, facts = _locate_guest(follower, over=False)
         raise TimedOut(
             f"The migration of {moving.label} to {moving.target} did not end within {timeout:g} s. It continues;"
-            f" run this again to resume. {where}{refused}",
+            f" run this again to resume, or raise timeout. {where}{refused}",
             task=moving.task,
             **facts,
         )
@@ -313,7 +314,8 @@ def handle_timeout(follower: MoveObserver, timeout: float, cancel: bool) -> None
     fate = " and was cancelled" if ended else ". It was told to cancel, but its end was not seen: run this again"
     where, facts = _locate_guest(follower, over=ended)
     raise TimedOut(
-        f"The migration of {moving.label} to {moving.target} did not end within {timeout:g} s{fate}. {where}",
+        f"The migration of {moving.label} to {moving.target} did not end within {timeout:g} s{fate}. {where}"
+        " To wait longer, raise timeout.",
         task=moving.task,
         log_tail=tasks.tail(follower.lines),
         **facts,

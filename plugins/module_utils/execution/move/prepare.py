@@ -28,6 +28,7 @@ from ...api.errors import (
 from ...api.session import Session
 from ...checks.condition import stranded_finding
 from ...checks.finding import Finding
+from ...checks.partners import partner_moves
 from ...common.ignoring import ignoring, log_ignored
 from ...model.cluster.condition import Condition
 from ...model.cluster.resources import Guest, Resources, memory_by_vmid, with_least_memory
@@ -40,10 +41,10 @@ from ...model.records.recovery import dead_node_remedy
 from ...model.replication.jobs import ReplicationJob
 from ...model.state import ClusterState
 from ...model.verdicts.local_networks import local_nics
-from ...planning.placement.cost import Cost, cost_of_migration
-from ...planning.placement.estimate import Rates, estimate_move
+from ...planning.placement.cost import Cost, expected_cost
 from ...planning.placement.flooding import may_copy_for_long
 from ..locate import find_guest, find_node, read_resources
+from ..power.left_off import require_none_left_off
 from ..selector import Selector
 from ..snapshot.collect import EVERYTHING, SnapshotParts
 from ..snapshot.evidence import gather_evidence
@@ -59,7 +60,6 @@ from .in_progress import (
     locked_error,
     move_tasks_on_other_nodes,
 )
-from .left_off import require_none_left_off
 from .request import MoveRequest
 from .targets import GuestEvidence, MoveContext, choose_mode, fit_request, judge_targets
 
@@ -90,11 +90,19 @@ class MoveDecision:
     @property
     def cost(self) -> Cost:
         """Return what a move that has yet to be started is expected to cost; nothing if its guest was not read."""
-        if self.facts is None or self.facts.config is None:
-            return Cost()
-        return cost_of_migration(
-            self.facts, estimate_move(self.facts, Rates.of(self.facts.state, self.facts.thresholds))
-        )
+        return expected_cost(self.facts) if self.facts is not None else Cost()
+
+    @property
+    def group(self) -> list[MoveFacts]:
+        """The facts of a move that has yet to be started, and of those that HA adds to it."""
+        if self.facts is None:
+            return []
+        return [self.facts, *partner_moves(self.facts)] if self.facts.managed else [self.facts]
+
+    @property
+    def restarting(self) -> list[Guest]:
+        """The guests that such a move shuts down."""
+        return [move.guest for move in self.group if move.mode is Mode.RESTART]
 
     @property
     def partners(self) -> tuple[str, ...]:
@@ -230,8 +238,7 @@ def _decide(session: Session, request: MoveRequest, around: MoveContext, guest: 
     except Unsupported as refusal:
         _add_other_causes(refusal, session, request, around, guest)
         raise
-    if decision.start and decision.mode == Mode.RESTART.value:
-        require_none_left_off(session, around.seen, guest, request.left_off)
+    require_none_left_off(session, decision.restarting)
     if guest.type == "lxc" and decision.mode == Mode.OFFLINE.value:
         _require_arrival_finished(session, guest)
     return replace(decision, known=known)

@@ -75,7 +75,6 @@ class MoveRequest:
     :ivar same_pool: whether a storage that the target lacks is replaced by its ID for the same pool.
     :ivar stands_alone: whether the migrations are all that the user has asked for. Otherwise they are a step of work
         that holds HA still, and that moves as many guests as it can.
-    :ivar left_off: the guests that failed restart migrations of the same task have left off, in earlier calls.
     """
 
     guest: str
@@ -102,7 +101,6 @@ class MoveRequest:
     eject: bool = False
     same_pool: bool = False
     stands_alone: bool = False
-    left_off: tuple[int, ...] = ()
 
     @property
     def restricted_options(self) -> list[Restriction]:

@@ -206,6 +206,7 @@ def judge_targets(
             homeward=around.judge.homes.get(guest.vmid) == name,
             terms=around.judge.terms,
             max_pause=request.max_pause,
+            bwlimit=around.judge.bwlimit,
             whereabouts=around.whereabouts,
             must_stay=request.stands_alone,
             sent_before=_guests_going_to(name, around.arriving) if request.stands_alone else frozenset(),

@@ -80,6 +80,7 @@ class ReadyRequest:
     :ivar spare: nodes that the user keeps off, or in maintenance mode.
     :ivar first_runs: whether the first run of a replication job has to end. A restart would make it begin again.
     :ivar accept_option: how the user accepts a check, for remedies.
+    :ivar timeout_option: the option that sets ``timeout``; empty if none does.
     :ivar read_drains: returns the open drains by node. An upgrade judges other work itself, and has none.
     """
 
@@ -95,6 +96,7 @@ class ReadyRequest:
     spare: frozenset[str] = frozenset()
     first_runs: bool = False
     accept_option: str = "accept"
+    timeout_option: str = "timeout"
     read_drains: Callable[[Session], Mapping[str, OpenDrain]] | None = None
 
 
@@ -288,7 +290,8 @@ def _not_ready_error(wanted: ReadyRequest, seen: ClusterStatus, seconds: float) 
     facts = _result(seen, seconds)
     if wanted.timeout:
         late = StillCopying if any(problem.copying for problem in seen.problems) else TimedOut
-        return late(f"{what} after {wanted.timeout:g} s: {text}", **facts)
+        longer = f" To wait longer, raise {wanted.timeout_option}." if wanted.timeout_option else ""
+        return late(f"{what} after {wanted.timeout:g} s: {text}{longer}", **facts)
     refusal = NotYet if all(problem.passes for problem in seen.problems) else Blocked
     return refusal(f"{what}: {text}", **facts)
 

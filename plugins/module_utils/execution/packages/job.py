@@ -123,7 +123,9 @@ class InstallJob:
         try:
             if not poll_until_over(self, self._apt.clock, until, self._report):
                 raise TimedOut(
-                    f"The installation on {node} has not finished in time, and continues. {attach}", log=self.log
+                    f"The installation on {node} has not finished within the timeout of node_packages, and continues."
+                    f" {attach}",
+                    log=self.log,
                 )
         except NodeUnreachable as error:
             raise Lost(f"{error.message} The installation may still be running. {attach}", log=self.log) from None

@@ -7,7 +7,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from ...api.errors import TaskFailed
+from ...api.errors import MobilityError, TaskFailed
 from ...common.quantity import format_duration
 from ...model.cluster.resources import Guest
 from ...work.steps import ClusterSteps, Steps, error_of
@@ -16,6 +16,7 @@ from ..guest.discs import describe_discs, put_back
 from ..guest.proofs import NO_PROOFS, Proofs
 from .booted import agent_answers, note_boot
 from .comeback import may_go_off_warning
+from .left_off import note_left_off
 from .owed import OwedStarts
 from .reading import read_power
 from .shutdown import shut_down
@@ -97,7 +98,11 @@ class Span:
         discs = {**self.owed.discs_due(guest), **(discs or {})}
         if discs and (error := (yield from error_of(self._put_back(discs)))):
             self.warnings.append(f"{guest.label} may start without {describe_discs(discs)}: {error.message}")
-        power = yield from start_again(cluster, guest, self.owed.check)
+        try:
+            power = yield from start_again(cluster, guest, self.owed.check)
+        except MobilityError:
+            note_left_off(cluster.session, guest.vmid)
+            raise
         if self._asked_at is not None:
             self.off_s = cluster.session.clock.monotonic() - self._asked_at
         # HA starts its guests again by itself, unless the failed shutdown has made it give them up.

@@ -264,7 +264,10 @@ class RemoteMoves:
             for mover in self.group.items.values():
                 mover.result.state = "running"
             self.debts.save()
-            raise TimedOut("The time limit was reached. Started migrations continue. Run this again to finish them.")
+            raise TimedOut(
+                "The time limit was reached. Started migrations continue. Run this again to finish them, or raise"
+                " timeout."
+            )
 
     @property
     def over(self) -> bool:

@@ -16,7 +16,6 @@ from ...api.errors import (
 from ...api.read import cluster_time
 from ...api.replication_log import read_failure
 from ...api.session import Session
-from ...checks.locks import stale_lock_remedy
 from ...checks.receiving_pool import HEADROOM
 from ...common.ignoring import ignoring
 from ...common.quantity import format_short_list
@@ -38,6 +37,7 @@ from ...work.claims import Claims
 from ...work.engine import poll_until_over, wait
 from ...work.report import SILENT, Report
 from ..datacenter.newest_node import newest_first
+from ..guest.stale_lock import read_stale_lock_remedy
 from ..locate import read_resources
 from .decide import awaited_jobs, check_jobs, decide_jobs, draft_jobs
 from .first_copies import is_stalled, read_unsynced
@@ -286,7 +286,8 @@ def _replan_after_migration(
     if arrived is None:
         raise Locked(
             f"{guest.label} is migrating from {guest.node} and did not arrive within {request.timeout:g} s; its"
-            f" replication was not changed. If nothing migrates it, {stale_lock_remedy(guest, 'migrate')}.",
+            f" replication was not changed. To wait longer, raise timeout. If nothing migrates it,"
+            f" {read_stale_lock_remedy(session, guest)}.",
             guest=guest.vmid,
             node=guest.node,
         )

@@ -149,7 +149,7 @@ class Replicator:
         stays = f" Until then, {', '.join(kept)} is kept." if kept else ""
         return TimedOut(
             f"{' and '.join(waiting)} of {self.guest.label} did not finish within {self.request.timeout:g} s. Proxmox"
-            f" VE continues the work.{stays} Run this again to wait for it.",
+            f" VE continues the work.{stays} Run this again to wait for it, or raise timeout.",
             guest=self.guest.vmid,
             node=self.guest.node,
             **job_ids_by_change(self.done),

@@ -31,6 +31,7 @@ from ...model.guests.startup import STOP_TIMEOUT_S
 from ...model.moves.disk_move import DiskMove
 from ...model.verdicts.final_state import GuestStart, describe_failed_guests
 from ...planning.placement.cost import Cost, cost_of_copy
+from ...planning.placement.rate_limit import lowest_limit
 from ...planning.storage.content import FoundVolume, VolumeRole
 from ...planning.storage.storage_drain import DrainOptions, DrainPlan, PlannedMove, plan_storage_drain
 from ...work.claims import Claims
@@ -180,7 +181,9 @@ def _carry_out(drain: StorageDrain) -> MobilityError | None:
     """Run the drain to its end; return the error that cut it short, or None."""
     request = drain.request
     until = drain.asked_at + request.timeout if request.timeout else None
-    error: MobilityError = TimedOut(f"Draining {request.storage} did not end within {request.timeout:g} s.")
+    error: MobilityError = TimedOut(
+        f"Draining {request.storage} did not end within {request.timeout:g} s. To wait longer, raise timeout."
+    )
     try:
         if poll_until_over(drain, drain.session.clock, until, drain.report):
             return None
@@ -444,7 +447,7 @@ class StorageDrain:
 
 
 def _cost_of(move: PlannedMove, request: StorageDrainRequest) -> Cost:
-    return cost_of_copy(move.bytes, move.bytes if move.stop else None, request.bwlimit)
+    return cost_of_copy(move.bytes, move.bytes if move.stop else None, lowest_limit("move", None, (), request.bwlimit))
 
 
 def _guest_row(guest: Guest, target: str) -> dict[str, Any]:

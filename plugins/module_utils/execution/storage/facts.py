@@ -28,6 +28,7 @@ from ...model.storage.disk import Disk, DiskKind, volume_name
 from ...model.storage.storage_types import ZFS
 from ...model.storage.storages import DISKS, may_be_same_volume, parse_storage
 from ...model.zfs.zfs_space import MOST_PER_BYTE
+from ...planning.placement.rate_limit import RateLimit, lowest_limit
 from ...work.record import Records
 from ..selector import Selector
 from ..snapshot.collect import SnapshotParts, collect_snapshot
@@ -188,6 +189,16 @@ def read_balancing(session: Session) -> ClusterOptions | None:
     with ignoring(PermissionDenied):
         return parse_cluster_options(read.datacenter_options(session))
     return None
+
+
+def read_copy_limit(session: Session, request: DiskRequest, moves: Sequence[DiskMove]) -> RateLimit:
+    """Return the lowest bandwidth limit for the copies of these disks, as far as the user may read the limits."""
+    options = None
+    with ignoring(ApiError):
+        options = parse_cluster_options(session.get("/cluster/options", fresh=60.0) or {})
+    names = {request.storage, *(move.disk.storage for move in moves)}
+    storages = (storage for storage in moves[0].state.storages if storage.id in names)
+    return lowest_limit("move", options, storages, request.bwlimit)
 
 
 def with_machine(session: Session, move: DiskMove) -> DiskMove:

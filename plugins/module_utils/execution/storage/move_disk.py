@@ -25,6 +25,7 @@ from ...work.report import SILENT, Report
 from ..guest.closing import add_closing_look_to_error, run_with_closing_look
 from ..locate import read_resources
 from ..move.admission import admit
+from ..overrun import warn_of_overrun
 from ..rights import read_rights, require_privileges
 from . import new_id
 from . import outcome as disk_outcome
@@ -102,6 +103,9 @@ def _carry_out(
     work = decision.work
     if work is not None:
         check_rights(session, work)
+        if wait or work.restarts:
+            what, cost = f"Moving the disks of {work.guest.label}", work.cost
+            warn_of_overrun(session, report, what, cost.seconds, work.request.timeout, cost.limit)
         if check and work.step is not None:
             report.show([work.cost.row(work.guest, str(work.step.disk.storage), work.request.storage)])
     if work is None or check:
@@ -245,7 +249,7 @@ def _handle_timeout(mover: DiskMover) -> None:
         task, end = None, f". {work.guest.label} runs again. Run this again to resume."
     raise TimedOut(
         f"Moving disks of {work.guest.label} to {request.storage} did not end within {request.timeout:g} s{end}{lag}"
-        f"{_describe_disk_locations(mover)}{refused}",
+        f"{_describe_disk_locations(mover)}{refused} To wait longer, raise timeout.",
         task=task,
         **disk_outcome.failure_details(work),
     )

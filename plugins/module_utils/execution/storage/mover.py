@@ -275,6 +275,10 @@ class DiskMover:
         work, guest = self.work, self.work.guest
         call, name = ("move_disk", "disk") if guest.type == "qemu" else ("move_volume", "volume")
         params = {name: step.disk.key, **disk_move_parameters(work, step)}
+        if work.on_target is None:
+            with ignoring(ApiError):
+                listed = read.volumes(self.session, guest.node, work.request.storage, guest.vmid)
+                work.on_target = frozenset(volume.volid for volume in listed)
         try:
             require_sources_unneeded(self.session, work, [step])
             step.asked_at = self.session.clock.monotonic()

@@ -19,6 +19,7 @@ from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import GuestConfig
 from ...model.moves.disk_move import StoredVolume
 from ...model.state import ClusterState
+from ...model.storage.disk import volume_name
 from ...model.storage.storages import DISKS, SeenVolume, may_be_same_volume
 from ...model.verdicts.unused import VolumeUse, VolumeUsers, VolumeVerdict
 from ..snapshot.collect import SnapshotParts, collect_snapshot
@@ -61,10 +62,13 @@ def find_orphans(
     known = volids(config)
     found: list[StoredVolume] = []
     unseen = []
+    listings = {}
     for name in sorted(set(storages)):
         try:
             listed = read.volumes(session, guest.node, name, None if fresh else guest.vmid, fresh)
-            guest_volumes = (item for item in listed if item.vmid == guest.vmid and item.content in DISKS)
+            guest_volumes = [item for item in listed if item.vmid == guest.vmid and item.content in DISKS]
+            if not fresh:
+                listings[guest.node, name] = {volume_name(item.volid) for item in guest_volumes}
             found += [item for item in guest_volumes if item.volid not in known]
         except ApiError as error:
             log_ignored(error)
@@ -80,7 +84,7 @@ def find_orphans(
                 left.append(item)
     if not left:
         return Orphans(unseen=tuple(unseen))
-    users = VolumeUsers(_read_other_guests(session, guest, left))
+    users = VolumeUsers(_read_other_guests(session, guest, left), listings or None)
     verdicts = {item.volid: users.judge(SeenVolume(guest.node, item.volid)) for item in left}
     unused = [item for item in left if verdicts[item.volid].use is not VolumeUse.IN_USE]
     return Orphans(tuple(unused), tuple(unseen), verdicts)
@@ -101,6 +105,8 @@ def volids(config: GuestConfig) -> set[str]:
 
 def orphan_warning(guest: Guest, verdict: VolumeVerdict) -> str:
     """Return a warning about an orphan. It has the command that deletes it only if nothing uses it."""
+    if verdict.use is VolumeUse.ONLY_COPY:
+        return f"Keep {verdict.volume.volid} on {guest.node}: {verdict.reason}."
     warning = (
         f"{verdict.volume.volid} on {guest.node} belongs to {guest.label} according to its name, but the guest does"
         " not use it. An earlier move could not delete it, or a copy was interrupted."

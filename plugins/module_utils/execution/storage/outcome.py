@@ -16,6 +16,7 @@ from ...common.ignoring import ignoring
 from ...model.cluster.move_failure import explain_disk_move, find_symptom
 from ...model.guests.guest_config import GuestConfig
 from ...model.storage.disk import Disk, DiskKind
+from ...model.verdicts.unused import VolumeUse, VolumeVerdict
 from ...work.engine import OUTAGE
 from ..guest.full_pool import find_full_pool
 from .orphans import Orphans, find_orphans
@@ -124,7 +125,8 @@ def failed_disk_error(
     """Return the error for a disk that did not move, with where it is now."""
     key = step.disk.key
     left = find_leftover_volumes(session, work, config)
-    volumes = [volume.volid for volume in left.volumes]
+    sources = {row["from"] for row in work.moves}
+    volumes = [item.volid for item in left.volumes if item.volid in sources or _is_new(work, left.verdicts[item.volid])]
     rest = f"left behind: {', '.join(volumes)}" if volumes else "no leftover volume remains"
     if left.unseen and not volumes:
         rest = f"could not check {', '.join(left.unseen)} for leftover volumes"
@@ -141,6 +143,14 @@ def failed_disk_error(
         leftovers=volumes,
         **(full.details if full is not None else {}),
     )
+
+
+def _is_new(work: DiskWork, verdict: VolumeVerdict) -> bool:
+    """Return whether the work has created this volume. Of a move that others have started, that is not known."""
+    volid = verdict.volume.volid
+    if work.on_target is None:
+        return verdict.use is not VolumeUse.ONLY_COPY
+    return volid.startswith(f"{work.request.storage}:") and volid not in work.on_target
 
 
 def _explain_known_failure(work: DiskWork, step: DiskStep, lines: list[str]) -> str:

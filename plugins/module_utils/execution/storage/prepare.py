@@ -43,7 +43,8 @@ from ..locate import find_guest, read_resources
 from ..move.admission import wait_for_free_links, wait_if_space_is_unsure, waiting_if_others_block
 from ..move.in_progress import locked_error
 from ..move.prepare import add_unmoved_guest_details
-from .facts import read_disk_moves, storage_places_for
+from ..power.left_off import require_none_left_off
+from .facts import read_copy_limit, read_disk_moves, storage_places_for
 from .formats import settle_formats
 from .in_progress import (
     adopt_or_await_task,
@@ -157,6 +158,7 @@ def _decide(
         digest=config.digest,
         known=[task.upid for task in history],
         warnings=list(warnings),
+        limit=read_copy_limit(session, request, moves),
     )
     if upid is not None:
         adopt_or_await_task(session, work, upid)
@@ -166,6 +168,8 @@ def _decide(
     if request.planned is None:
         _require_volumes_on_target(session, work)
     plan_shutdown(session, work, config, history)
+    if work.stops and not work.restart:
+        require_none_left_off(session, [guest])
     if work.stops:
         known = reading.state if reading is not None and reading.of(guest, config) is not None else None
         decision.findings += _judge_shutdown(session, work, known)

@@ -11,6 +11,7 @@ from typing import Any
 from ...model.cluster.resources import Guest
 from ...model.storage.disk import Disk
 from ...planning.placement.cost import Cost, cost_of_copy
+from ...planning.placement.rate_limit import RateLimit
 from .request import DiskRequest
 
 
@@ -51,6 +52,8 @@ class DiskWork:
     :ivar restart: whether the guest was asked to shut down, perhaps by an interrupted run, and has to be started.
     :ivar was_started: whether the guest was off when its start was due.
     :ivar most_moves: the number of moved disks from which no further copy starts, once the time is up.
+    :ivar on_target: the guest's volumes on the target before the first copy; None if that is unknown.
+    :ivar limit: the lowest bandwidth limit for the copies.
     :ivar afterwards: a function that completes the change of the storage ID while the guest is off. If it fails, the
         work fails too.
     """
@@ -69,6 +72,8 @@ class DiskWork:
     warnings: list[str] = field(default_factory=list)
     asked_at: float = 0.0
     afterwards: Callable[[], object] | None = None
+    on_target: frozenset[str] | None = None
+    limit: RateLimit = field(default_factory=RateLimit)
 
     @property
     def stops(self) -> bool:
@@ -85,7 +90,7 @@ class DiskWork:
         """What the disks that have yet to move are expected to cost."""
         size = sum(step.bytes for step in self.steps)
         while_off = sum(step.bytes for step in self.steps if self.restart or step.offline)
-        return cost_of_copy(size, while_off if self.restarts else None, self.request.bwlimit)
+        return cost_of_copy(size, while_off if self.restarts else None, self.limit)
 
     @property
     def off(self) -> bool:

@@ -280,7 +280,7 @@ def _release(run: UpgradeRun, name: str) -> str:
     try:
         if _only_checks_are_left(run.progress, name):
             expected = {"booted_after": node.restarted_at or None, "kernel": node.kernel or None}
-            require_healthy_as_before(run, name, ["quorum", "ceph"], timeout=_BOOT_S, **expected)
+            require_healthy_as_before(run, name, ["quorum", "ceph"], timeout=_BOOT_S, timeout_option="", **expected)
             require_health_restored(run, name)
             node.step = NodeStep.RELEASE
         release_unfinished_node(run, name)

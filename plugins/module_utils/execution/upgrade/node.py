@@ -189,6 +189,7 @@ def wait_until_back(run: UpgradeRun, name: str) -> None:
         version=progress.choices.goal or ("9.0" if progress.is_major(name) else None),
         without=progress.open,
         timeout=timeout,
+        timeout_option="back_timeout",
     )
     why = ""
 
@@ -202,7 +203,7 @@ def wait_until_back(run: UpgradeRun, name: str) -> None:
             return False
 
     if not wait(answers, clock, clock.monotonic() + timeout, SSH_POLL_S, f"SSH on {name}"):
-        raise TimedOut(f"After {format_duration(timeout)}, {why}")
+        raise TimedOut(f"After {format_duration(timeout)}, {why} To wait longer, raise back_timeout.")
     # The operator may have pinned the old kernel since, because the new one does not boot.
     if (
         node.kernel not in ("", back["kernel"])

@@ -34,17 +34,23 @@ ALL_BUT_CEPH = tuple(name for name in ready.CHECKS if name != "ceph")
 """The checks of ``cluster_ready`` without Ceph. Whether Ceph can do without a node matters only if it restarts."""
 
 
-def require_ready(task: UpgradeTask, checks: Sequence[str] = ready.CHECKS, **options: Any) -> dict[str, Any]:
+def require_ready(
+    task: UpgradeTask, checks: Sequence[str] = ready.CHECKS, *, timeout_option: str = "settle_timeout", **options: Any
+) -> dict[str, Any]:
     """Run ``cluster_ready``, wait for problems that pass by themselves, and return its result.
 
     Tasks, and what the user accepts, are not checked.
+
+    :param timeout_option: the option from which a given ``timeout`` comes; empty if it is fixed.
     """
     accept = [name for name in task.request.accept_checks if not is_own_check(name)]
     options["ignored"] = [*options.get("ignored", ()), *filter(is_own_check, task.request.accept_checks)]
     accept += ["backups", "tasks"]
     accept += options.get("accept", ())
     wanted = ready.from_options({**options, "checks": list(checks), "accept": accept})
-    wanted = replace(wanted, accept_option="accept_checks", first_runs=not wanted.timeout)
+    wanted = replace(
+        wanted, accept_option="accept_checks", timeout_option=timeout_option, first_runs=not wanted.timeout
+    )
     try:
         return ready.run(task.session, wanted, host=task.host)
     except ready.NotYet as refusal:
@@ -52,10 +58,10 @@ def require_ready(task: UpgradeTask, checks: Sequence[str] = ready.CHECKS, **opt
             task.report.say(f"The real run waits if this is still so: {_first_problem(refusal)}.", "yellow")
             return refusal.details
         try:
-            return _wait_until_ready(task, wanted, refusal, task.request.settle_timeout)
+            return _wait_until_ready(task, wanted, refusal, task.request.settle_timeout, "settle_timeout")
         except ready.StillCopying as late:
             # A first run copies whole disks, as a backup does.
-            return _wait_until_ready(task, wanted, late, task.request.backup_timeout)
+            return _wait_until_ready(task, wanted, late, task.request.backup_timeout, "backup_timeout")
 
 
 def _first_problem(error: MobilityError) -> str:
@@ -63,10 +69,10 @@ def _first_problem(error: MobilityError) -> str:
 
 
 def _wait_until_ready(
-    task: UpgradeTask, wanted: ready.ReadyRequest, why: MobilityError, timeout: float
+    task: UpgradeTask, wanted: ready.ReadyRequest, why: MobilityError, timeout: float, option: str
 ) -> dict[str, Any]:
     task.report.say(f"Waiting up to {format_duration(timeout)}, because {_first_problem(why)}")
-    return ready.run(task.session, replace(wanted, timeout=timeout), host=task.host)
+    return ready.run(task.session, replace(wanted, timeout=timeout, timeout_option=option), host=task.host)
 
 
 def require_dispensable(task: UpgradeTask, nodes: Collection[str], checks: Sequence[str] = ready.CHECKS) -> None:

@@ -175,7 +175,9 @@ def _resume_round(run: UpgradeRun) -> None:
         with run.failing(*names):
             loans.give_back(run, [FROM_HA])
             for name in names:
-                require_healthy_as_before(run, name, [], timeout=run.request.back_timeout)
+                require_healthy_as_before(
+                    run, name, [], timeout=run.request.back_timeout, timeout_option="back_timeout"
+                )
             versions.require_offered(run, [name for name in names if not progress.nodes[name].modified])
             with guests_running_if_long(run):
                 wait_for_tasks(task, names)
@@ -334,7 +336,7 @@ def release_unfinished_node(run: UpgradeRun, name: str) -> None:
     node = run.progress.nodes[name]
     if not may_be_released(node):
         raise Blocked(f"Its upgrade was stopped at the step {node.step.value}, so it is not proven healthy.")
-    require_healthy_as_before(run, name, [], timeout=_ANSWER_S)
+    require_healthy_as_before(run, name, [], timeout=_ANSWER_S, timeout_option="")
     if node.maintenance:
         # The HA manager may not have read the request to turn it on yet.
         run.session.clock.sleep(guests.LAG_S)

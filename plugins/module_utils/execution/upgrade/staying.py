@@ -138,7 +138,10 @@ def _follow_step(run: UpgradeRun, name: str, seconds: float) -> None:
         reboot.forget_step(run.host)
         raise TaskFailed(f"{name} has not rebooted. {_why_step_failed(run, name)}")
     if clock.monotonic() > until:
-        raise TimedOut(f"{name} reboots by itself, but the cluster has not answered for {format_duration(seconds)}.")
+        raise TimedOut(
+            f"{name} reboots by itself, but the cluster has not answered for {format_duration(seconds)}. To wait"
+            " longer, raise back_timeout."
+        )
 
 
 def _why_step_failed(run: UpgradeRun, name: str) -> str:

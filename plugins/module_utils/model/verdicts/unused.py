@@ -38,7 +38,7 @@ class VolumeUse(enum.Enum):
     IN_USE = "in-use"
     REPLICA = "replica"
     ONLY_COPY = "only-copy"
-    """A guest on another node needs the volume, and that node is not known to have it."""
+    """A guest lacks a disk on its node, or may lack it, and the volume may have that data."""
     MAYBE_SAME = "maybe-same"
     """The volume may be one that a guest uses on another node, or under a path."""
     UNKNOWN = "unknown"
@@ -118,6 +118,8 @@ class VolumeUsers:
         for disk in config.all_disks:
             if disk != entry and same(disk.volid):
                 return VolumeVerdict(volume, VolumeUse.IN_USE, f"{disk.key} is the same volume")
+        if why := self._why_owner_lacks_a_disk(volume):
+            return VolumeVerdict(volume, VolumeUse.ONLY_COPY, why)
 
         def stays(other: GuestConfig, _disk: Disk) -> bool:
             return other.vmid != config.vmid
@@ -149,6 +151,8 @@ class VolumeUsers:
             yield VolumeUse.ABSENT, f"{node} does not have it"
         yield from self._objections_of_users(volume, storage, self._users_of(volume, storage))
         yield from self._objections_of_mounts(node, storage, name)
+        if why := self._why_owner_lacks_a_disk(volume):
+            yield VolumeUse.ONLY_COPY, why
         yield from self._objections_of_unread_guests(volume, storage)
 
     def _objections_of_others(
@@ -201,6 +205,27 @@ class VolumeUsers:
             )
         if disk.kind is not DiskKind.CLOUDINIT and not self._has_disk(config, disk, storage):
             yield VolumeUse.ONLY_COPY, f"{label} needs it, and its node {config.node} is not known to have it"
+
+    def _why_owner_lacks_a_disk(self, volume: SeenVolume) -> str:
+        """Return why any volume of a guest may be its only data, as after a pool was renamed; empty if none is."""
+        config = self.state.config(owner_of(volume.volid) or 0)
+        if config is None or not self.state.knows("storages"):
+            return ""
+        for disk in config.disks:
+            is_own_data = disk.attached and disk.kind is not DiskKind.CLOUDINIT and owner_of(disk.volid) == config.vmid
+            if is_own_data and disk.kind is not DiskKind.CDROM and self._is_lacking(config, disk):
+                return f"{self._guest_label(config)} lacks {disk.key} ({disk.volid}), and this may be its only data"
+        return ""
+
+    def _is_lacking(self, config: GuestConfig, disk: Disk) -> bool:
+        """Return whether anything shows that the node of a guest cannot reach one of its disks."""
+        storage = self.state.storage(disk.storage or "")
+        if storage is None or not storage.on(config.node) or disk.volid in config.absent:
+            return True
+        status = self.state.storage_on(storage.id, config.node)
+        if status is not None and not status.active:
+            return True
+        return self._is_listed(config.node, storage, volume_name(disk.volid)) is False
 
     def _objections_of_mounts(self, node: str, storage: Storage, name: str) -> Objections:
         """Yield the reasons to keep a volume that guests of the node may reach through a path or device."""

@@ -10,7 +10,8 @@ from typing import Any
 from ...model.cluster.resources import Guest
 from ...model.moves.move import Mode, MoveFacts
 from .downtime import power_times
-from .estimate import Estimate
+from .estimate import Estimate, Rates, estimate_move
+from .rate_limit import RateLimit
 
 _ALONE_S = 5.0
 """Seconds of copying from which a guest that is off meanwhile does not share the link."""
@@ -21,7 +22,7 @@ _RESTART_S = 30.0
 
 @dataclass(frozen=True, slots=True)
 class Cost:
-    """Data, time and downtime of a move. ``rate`` and ``observed`` are as in :class:`Estimate`."""
+    """Data, time and downtime of a move. ``rate``, ``observed`` and ``limit`` are as in :class:`Estimate`."""
 
     bytes: int = 0
     seconds: float = 0.0
@@ -29,6 +30,7 @@ class Cost:
     observed: bool = False
     downtime_s: float = 0.0
     needs_link: bool = False
+    limit: str = ""
 
     def row(self, guest: Guest, source: str, target: str) -> dict[str, Any]:
         """Return the row that shows the cost in check mode."""
@@ -48,16 +50,31 @@ def cost_of_migration(facts: MoveFacts, estimate: Estimate) -> Cost:
         observed=estimate.observed,
         downtime_s=downtime_s,
         needs_link=needs_link,
+        limit=estimate.limit,
     )
 
 
-def cost_of_copy(size: int, while_off: int | None, bwlimit_kib: int | None) -> Cost:
+def expected_cost(facts: MoveFacts) -> Cost:
+    """Return the cost of a migration at the rates of its cluster; nothing if its guest was not read."""
+    if facts.config is None:
+        return Cost()
+    return cost_of_migration(facts, estimate_move(facts, Rates.of(facts.state, facts.thresholds)))
+
+
+def cost_of_copy(size: int, while_off: int | None, limit: RateLimit) -> Cost:
     """Return the cost of copying ``size`` bytes to another storage.
 
     :param while_off: how many of them are copied while the guest is shut down for that; None if it is not.
     """
-    rate = min(_COPY_RATE, bwlimit_kib * 1024) if bwlimit_kib else _COPY_RATE
+    rate = min(_COPY_RATE, limit.rate)
     if while_off is None:
-        return Cost(size, size / rate, rate)
+        return Cost(size, size / rate, rate, limit=limit.behind(rate))
     off_s = while_off / rate
-    return Cost(size, size / rate + _RESTART_S, rate, downtime_s=off_s + _RESTART_S, needs_link=off_s > _ALONE_S)
+    return Cost(
+        size,
+        size / rate + _RESTART_S,
+        rate,
+        downtime_s=off_s + _RESTART_S,
+        needs_link=off_s > _ALONE_S,
+        limit=limit.behind(rate),
+    )

@@ -4,7 +4,6 @@
 
 from __future__ import annotations
 
-import math
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from statistics import median
@@ -16,8 +15,11 @@ from ...model.cluster.resources import Guest
 from ...model.cluster.thresholds import Thresholds
 from ...model.guests.guest_config import MIB
 from ...model.moves.move import Mode, MoveFacts
+from ...model.moves.volume_transfer import VolumeTransfer
 from ...model.state import ClusterState
+from ...model.storage.storages import Storage
 from .downtime import power_times
+from .rate_limit import limit_for, lowest_limit
 
 _BESIDE = {Mode.ONLINE: 3.0, Mode.RESTART: 3.0, Mode.OFFLINE: 0.7}
 """Seconds before copying, and again after it: connecting, starting the guest on the target, cleaning up."""
@@ -56,6 +58,7 @@ class Estimate:
     :ivar full_copy: whether a local disk is sent whole, rather than the difference to a replica.
     :ivar rate: bytes a second that were assumed.
     :ivar observed: whether the rate comes from migrations that the cluster has seen.
+    :ivar limit: words for the bandwidth limit that sets the rate; empty if none does.
     """
 
     bytes: int = 0
@@ -64,6 +67,7 @@ class Estimate:
     full_copy: bool = False
     rate: float = 0.0
     observed: bool = False
+    limit: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,7 +103,7 @@ class Rates:
             if state.options is None or state.options.migration_type == "secure":
                 rate = min(rate, _ENCRYPTED)
         if state.options is not None:
-            rate = min(rate, _migration_rate_limit(state.options.bwlimit))
+            rate = min(rate, limit_for("migration", state.options.bwlimit))
         return cls(
             rate,
             link,
@@ -147,17 +151,18 @@ def _memory_bytes_sent(guest: Guest, rate: float) -> int:
     return int(used * (1 + min(_AGAIN, _CHANGE * used / rate)))
 
 
-def _migration_rate_limit(limits: Mapping[str, float]) -> float:
-    """Return the bytes a second that the ``bwlimit`` of the datacenter or of a storage allows migrations."""
-    return limits.get("migration", limits.get("default", 0.0)) * 1024 or math.inf
+def _limiting_storages(facts: MoveFacts, volume: VolumeTransfer) -> list[Storage]:
+    """Return the storages whose limits hold for the copy of a volume."""
+    if volume.replicated or not volume.full_copy:
+        return []
+    return [storage for storage in (volume.storage, facts.state.storage(volume.to)) if storage is not None]
 
 
 def _transfers(facts: MoveFacts, rate: float) -> Iterator[tuple[int, float]]:
     """Yield the bytes and the rate of each full copy of a disk, then of the memory."""
     for volume in facts.volumes:
         if volume.full_copy:
-            ends = () if volume.replicated else (volume.storage, facts.state.storage(volume.to))
-            limits = [_migration_rate_limit(storage.bwlimit) for storage in ends if storage is not None]
+            limits = [limit_for("migration", storage.bwlimit) for storage in _limiting_storages(facts, volume)]
             yield volume.full_copy, min([rate, *limits])
     if facts.live:
         if facts.config is not None and facts.config.migrate_speed > 0:
@@ -174,7 +179,10 @@ def estimate_move(facts: MoveFacts, rates: Rates) -> Estimate:
     """Estimate one move. Data that a replica has costs nothing; changes since then are unknown."""
     disks = sum(volume.full_copy for volume in facts.volumes)
     # The HA manager ignores the option bwlimit.
-    rate = min(rates.rate, facts.bwlimit * 1024) if facts.bwlimit and not facts.managed else rates.rate
+    of_task = None if facts.managed else facts.bwlimit
+    rate = min(rates.rate, of_task * 1024) if of_task else rates.rate
+    storages = (storage for volume in facts.volumes for storage in _limiting_storages(facts, volume))
+    limit = lowest_limit("migration", facts.state.options, storages, of_task).behind(rate)
     parts = list(_transfers(facts, rate))
     sent = sum(size for size, _part_rate in parts)
     if any(size and part_rate < rate for size, part_rate in parts):
@@ -188,7 +196,13 @@ def estimate_move(facts: MoveFacts, rates: Rates) -> Estimate:
     elif facts.mode is Mode.RESTART:
         downtime = 1000 * (disks / rate + overhead)
     return Estimate(
-        bytes=sent, seconds=seconds, downtime_ms=downtime, full_copy=disks > 0, rate=rate, observed=rates.observed
+        bytes=sent,
+        seconds=seconds,
+        downtime_ms=downtime,
+        full_copy=disks > 0,
+        rate=rate,
+        observed=rates.observed,
+        limit=limit,
     )
 
 
@@ -206,4 +220,5 @@ def total(moves: Iterable[Estimate], seconds: float) -> Estimate:
         full_copy=any(move.full_copy for move in known),
         rate=known[0].rate if known else 0.0,
         observed=known[0].observed if known else False,
+        limit=next((move.limit for move in known if move.limit), ""),
     )

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Sequence
 
 from ...checks.corosync_link import SLOWEST_USUAL_MBIT, LongCopy, check_long_copies
 from ...checks.finding import Finding
+from ...checks.partners import partner_moves
 from ...model.cluster.resources import Guest
 from ...model.moves.move import MoveFacts
 from ...model.state import ClusterState
@@ -42,10 +43,15 @@ def flooding_findings(plan: Plan, moves: Iterable[Move], state: ClusterState, op
 def flooding_findings_of_move(move: MoveFacts, options: Options) -> list[Finding]:
     """Return the same for the only move of a call, whose guest is not read before its turn."""
     rates = Rates.of(move.state, options.thresholds)
-    if move.config is None or estimate_move(move, rates).bytes < LONG_S * rates.rate:
+    group = [item for item in (move, *partner_moves(move)) if item.config is not None]
+    long = [item for item in group if estimate_move(item, rates).bytes >= LONG_S * rates.rate]
+    if not long:
         return []
-    copies = [LongCopy(move.guest.label, move.guest.node, move.target.name, ha=move.managed)]
-    found = check_long_copies(move.state, copies, at_once=1, bwlimit=options.bwlimit, thresholds=options.thresholds)
+    copies = [LongCopy(item.guest.label, item.guest.node, item.target.name, ha=item.managed) for item in long]
+    at_once = sum(running_at_once(move.state, (copy.source for copy in copies)))
+    found = check_long_copies(
+        move.state, copies, at_once=at_once, by_ha=at_once, bwlimit=options.bwlimit, thresholds=options.thresholds
+    )
     return [item for item in found if item.id not in options.accept]
 
 

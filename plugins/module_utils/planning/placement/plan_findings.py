@@ -13,6 +13,7 @@ from .flooding import flooding_findings
 from .ha_limits import ignored_limit_findings
 from .plan import Move, Plan, StepKind
 from .policy import Policy
+from .rate_limit import lowest_limit
 
 
 def plan_findings(plan: Plan, moves: Collection[Move], state: ClusterState, policy: Policy) -> list[Finding]:
@@ -21,3 +22,14 @@ def plan_findings(plan: Plan, moves: Collection[Move], state: ClusterState, poli
     if plan.kind == "upgrade" and any(step.kind is StepKind.UPGRADE for step in plan.steps):
         findings += paused_balancer_findings(state, "from the first drain until the upgrade ends or pauses")
     return findings
+
+
+def limit_of_plan(plan: Plan, state: ClusterState, policy: Policy) -> str:
+    """Return words for the lowest bandwidth limit that slows a migration of the plan; empty if none does."""
+    names = {name for move in plan.moves for name in move.disks}
+    for config in filter(None, (state.config(move.guest) for move in plan.moves if move.disks)):
+        names |= config.storages
+    storages = (storage for storage in state.storages if storage.id in names and not storage.shared)
+    # The HA manager ignores the option.
+    of_task = None if all(move.ha for move in plan.moves) else policy.judge.bwlimit
+    return lowest_limit("migration", state.options, storages, of_task).behind(plan.rate)

@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from ...model.cluster.resources import Guest
@@ -25,28 +25,32 @@ from .versions import node_versions
 
 
 def plan_spread(
-    state: ClusterState, guests: Sequence[Guest], policy: Policy, *, restart: bool = False, in_order: bool = False
+    state: ClusterState,
+    guests: Sequence[Guest],
+    policy: Policy,
+    leaders: Mapping[int, int],
+    *,
+    restart: bool = False,
+    in_order: bool = False,
 ) -> Plan:
     """Return a plan with a move for each guest, to the nodes in ``policy.to``.
 
     A guest for which the planner finds no place gets those nodes in their given order, so that its move says why.
 
+    :param leaders: for each guest that HA takes along, the VMID of the one whose migration is requested.
     :param restart: whether VMs that run are shut down for their move.
     :param in_order: whether all guests get the nodes in their given order.
     """
     targets = policy.to or ()
-    affinity = Affinity.of(state)
     chosen = _choose_targets(state, guests, policy) if len(targets) > 1 and not in_order else {}
     movers = MoveBuilder(state, policy.judge)
-    vmids = {guest.vmid for guest in guests}
     placed = []
     for guest in guests:
         found = chosen.get(guest.vmid)
         target, reason = (found.target, found.reason) if found else (targets[0], "")
         mode = Mode.RESTART if restart and guest.running else None
         facts = movers.move(guest, find_node(state, target), mode, others_follow=True)
-        leader = min(vmids.intersection(affinity.unit(guest.vmid)))
-        along = leader if leader != guest.vmid else None
+        along = leaders.get(guest.vmid)
         others = tuple(name for name in targets if name != target)
         how = How.ALONG if along else How.REQUEST
         placed.append(

@@ -1,0 +1,164 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""HA migrates a group of partners on one request. This is the one owner of such groups; a lone guest is a group of one.
+
+Only one member is requested. Each other member is followed like any migration once HA has started it, so it holds a
+slot, and has only arrived when it is in the state that it had.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, field, replace
+
+from ...model.moves.move import Mode
+from ...planning.placement.progress import ALONG, DONE, FAILED, MAINTENANCE, MOVING, WAITING, DrainMove
+from ..move.handle import MoveHandle
+from ..move.in_progress import adopted_move, shows_no_move
+from .state import RunState
+from .view import ClusterView
+
+COMES_ALONG = 180.0
+"""Seconds for which a partner may still follow a member that has arrived. Then it is requested like any other guest."""
+LINGERS = 900.0
+"""The most seconds for which a migration that was given up, but goes on, holds its slot and keeps its group back."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Expected:
+    """The migration that a request will cause for a partner.
+
+    :ivar requested: the member whose migration was requested, with the handle ``request``.
+    """
+
+    moving: MoveHandle
+    requested: DrainMove
+    request: MoveHandle
+
+
+@dataclass(slots=True)
+class Groups:
+    """The groups of one run."""
+
+    state: RunState
+    view: ClusterView
+    _members: dict[int, list[DrainMove]] = field(default_factory=dict)
+    _expected: dict[int, _Expected] = field(default_factory=dict)
+    _failed_at: dict[int, float] = field(default_factory=dict)
+    _alone_since: dict[int, float] = field(default_factory=dict)
+
+    def members(self, entry: DrainMove) -> list[DrainMove]:
+        """Return the moves that HA makes together with this one, itself included."""
+        if entry.move.id not in self._members:
+            self._index()
+        return self._members[entry.move.id]
+
+    def partners(self, entry: DrainMove) -> list[DrainMove]:
+        return [member for member in self.members(entry) if member is not entry]
+
+    def restarting(self, entry: DrainMove) -> list[DrainMove]:
+        """Return the members that are shut down for the group's migration."""
+        return [member for member in self.members(entry) if member.move.mode is Mode.RESTART]
+
+    def _index(self) -> None:
+        """Give each partner the group of its leader's latest move before it. A guest can migrate more than once."""
+        entries = self.state.entries.values()
+        latest = {entry.move.guest: entry for entry in reversed(entries)}
+        self._members = {entry.move.id: [entry] for entry in entries}
+        for entry in entries:
+            latest[entry.move.guest] = entry
+            if leader := latest.get(entry.move.along or 0):
+                self._members[entry.move.id] = self._members[leader.move.id]
+                self._members[leader.move.id].append(entry)
+
+    # ------------------------------------------------------------ following
+
+    def note_request(self, entry: DrainMove, request: MoveHandle) -> None:
+        """Expect the partners of a member that is now followed. A second attempt takes those along that had ended."""
+        for partner in self.partners(entry) if request.ha else ():
+            guest = self.view.guest(partner.move.guest)
+            if guest is None or partner.harm or partner.stage in (MOVING, MAINTENANCE):
+                continue
+            has_landed = guest.node == request.target
+            if partner.stage != ALONG and (has_landed or request.adopted):
+                continue
+            source = partner.move.source if has_landed else guest.node
+            moving = adopted_move(self.view.session, guest, source, request.target, ha=True)
+            if request.restarts_vm and moving.was_running:
+                moving.mode = Mode.RESTART.value
+            self._expected[partner.move.id] = _Expected(moving, entry, request)
+            self._alone_since.pop(partner.move.id, None)
+            if partner.stage != ALONG:
+                self.state.change(partner, stage=ALONG)
+
+    def note_failure(self, entry: DrainMove) -> None:
+        """Note that a member is no longer followed, although HA may still migrate it."""
+        if self.partners(entry):
+            self._failed_at[entry.move.id] = self.view.session.clock.monotonic()
+
+    def take_started(self) -> Iterator[tuple[DrainMove, MoveHandle]]:
+        """Yield each partner that HA has taken along by now, with its migration."""
+        for number, expected in list(self._expected.items()):
+            moving, request = expected.moving, expected.request
+            is_requested = expected.requested.stage == MOVING
+            if is_requested and request.restarted_by_us:
+                # The partner arrives stopped, and is started with the member that was requested.
+                continue
+            guest = self.view.guest(moving.vmid)
+            has_started = guest is not None and (guest.node != moving.source or not shows_no_move(guest))
+            if has_started or not is_requested:
+                del self._expected[number]
+            if has_started:
+                yield self.state.entries[number], replace(moving, since=request.since)
+
+    def unexpected(self) -> list[DrainMove]:
+        """Return the partners that no request of this run takes along at present."""
+        partners = (entry for entry in self.state.entries.values() if entry.stage == ALONG)
+        return [entry for entry in partners if entry.move.id not in self._expected]
+
+    def is_led(self, entry: DrainMove) -> bool:
+        """Return whether another member has yet to migrate, and so will take this partner along."""
+        return any(member.open and member.stage != ALONG for member in self.partners(entry))
+
+    def failed_partner(self, entry: DrainMove) -> DrainMove | None:
+        return next((member for member in self.partners(entry) if member.stage == FAILED), None)
+
+    def is_overdue(self, entry: DrainMove) -> bool:
+        """Return whether HA should have brought this partner to the others by now."""
+        now = self.view.session.clock.monotonic()
+        return now - self._alone_since.setdefault(entry.move.id, now) > COMES_ALONG
+
+    # ------------------------------------------------------------ slots and turns
+
+    def unfollowed(self) -> list[tuple[str, str]]:
+        """Return the source and the target of each migration of a member that holds a slot, but has no follower."""
+        routes = [(item.moving.source, item.moving.target) for item in self._expected.values()]
+        return routes + [(entry.move.source, entry.target) for entry in self._lingering()]
+
+    def held_back(self) -> set[int]:
+        """Return the IDs of the moves that wait for a member of their group, or for the first restart migration."""
+        busy = [entry for entry in self.state.entries.values() if entry.stage == MOVING]
+        held = {member.move.id for entry in (*busy, *self._lingering()) for member in self.members(entry)}
+        return held | self._behind_first_restart()
+
+    def _lingering(self) -> Iterator[DrainMove]:
+        """Yield the members whose migration has failed for this run, and that the cluster still shows as migrating."""
+        now = self.view.session.clock.monotonic()
+        for number, failed_at in self._failed_at.items():
+            entry = self.state.entries[number]
+            if entry.stage in (WAITING, FAILED) and now - failed_at < LINGERS:
+                guest = self.view.guest(entry.move.guest)
+                if guest is not None and not shows_no_move(guest):
+                    yield entry
+
+    def _behind_first_restart(self) -> set[int]:
+        """Return the IDs of the moves that wait for the first restart. A VM proves nothing for containers."""
+        restarts = [entry for entry in self.state.entries.values() if entry.move.mode is Mode.RESTART]
+        proven = {
+            entry.move.type for entry in restarts if entry.stage == DONE and entry.row.get("ran") and not entry.harm
+        }
+        unproven = (entry for entry in restarts if entry.open and entry.move.type not in proven)
+        members = [member for entry in unproven for member in self.members(entry)]
+        if all(member.handle is None for member in members):
+            return set()
+        return {member.move.id for member in members if member.handle is None}

@@ -1,0 +1,147 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""HA moves a group of partners, so a task plans, limits and judges the group."""
+
+from unittest import mock
+
+import pytest
+
+from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
+from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.progress import line
+from tests.helpers.by_action import action
+from tests.helpers.by_token import succeeds, task
+from tests.helpers.client import Lab
+from tests.helpers.ha_rules import places, tasks, together
+from tests.helpers.wire import scratch
+from tests.integration.witness.limits import most_at_once
+
+pytestmark = pytest.mark.main_path
+BIG = {"memory": "32G", "memory_used": "30G", "dirty_rate": "1M"}
+NO_START = [{"task": "vzstart", "effect": {"fail": "startup for container failed"}}]
+TOKEN = {"features": ["everyday"]}
+
+
+@pytest.fixture(autouse=True)
+def _own_folder():
+    with scratch():
+        yield
+
+
+def pairs(count, partner=None, leader=None, nodes=3, **more):
+    """VMs from 100 on, each kept together with a guest from 200 on, by default a container."""
+    partner = {"type": "ct"} if partner is None else partner
+    guests = {100 + number: leader or {} for number in range(count)} | dict.fromkeys(range(200, 200 + count), partner)
+    kind = partner.get("type", "vm")
+    rules = {f"pair{number}": together(f"vm:{100 + number},{kind}:{200 + number}") for number in range(count)}
+    lab = Lab.from_dict(
+        {
+            "nodes": [f"pve{number + 1}" for number in range(nodes)],
+            "node_defaults": {"memory": "512G"},
+            "guest_defaults": {"node": "pve1", "disk": "shared:2G", "ha": True},
+            "guests": guests,
+            "ha": {"master": "pve1", "rules": rules},
+            **more,
+        }
+    )
+    lab.advance(240)
+    return lab
+
+
+@pytest.mark.parametrize(("named", "partner", "mode"), [("100", 200, "restart"), ("200", 100, "online")])
+def test_the_task_ends_when_the_partner_runs_and_lists_it(named, partner, mode):
+    lab = pairs(1)
+    result = succeeds(lab, "migrate", guest=named, target="pve2", **TOKEN)
+    assert places(lab) == {100: "pve2", 200: "pve2"} and not any(item.running for item in tasks(lab, "qmigrate"))
+    assert result["guest"]["vmid"] == int(named) and "guests" not in result
+    (row,) = result["partners"]
+    assert (row["vmid"], row["node"], row["status"], row["mode"], row["moved"]) == (
+        partner,
+        "pve2",
+        "running",
+        mode,
+        True,
+    )
+    assert not succeeds(lab, "migrate", guest=named, target="pve2")["changed"]
+
+
+def test_a_vm_that_restarts_takes_its_partner_along_and_both_run():
+    lab = pairs(1, partner={})
+    (row,) = succeeds(lab, "migrate", guest="100", target="pve2", mode="restart")["partners"]
+    assert places(lab) == {100: "pve2", 200: "pve2"} and (row["status"], row["mode"]) == ("running", "restart")
+
+
+def test_a_stopped_partner_arrives_stopped():
+    lab = pairs(1)
+    lab.put("/cluster/ha/resources/ct:200", {"state": "stopped"})
+    lab.advance(120)
+    (row,) = succeeds(lab, "migrate", guest="100", target="pve2")["partners"]
+    assert (row["node"], row["status"], row["mode"]) == ("pve2", "stopped", "offline")
+
+
+def test_check_mode_and_preflight_have_the_downtime_of_the_partner():
+    lab = pairs(1)
+    with mock.patch.object(SILENT, "show") as show:
+        result = succeeds(lab, "migrate", guest="100", target="pve2", check=True)
+    vm, container = (line(row) for call in show.call_args_list for row in call.args[0])
+    assert "HA restarts 200" in vm and "down for about" in container
+    assert [(row["vmid"], row["mode"], row["moved"]) for row in result["partners"]] == [(200, "restart", False)]
+    foretold = action(lab, "preflight", guest="100", target="pve2")
+    assert [row["guest"] for row in foretold["moves"]] == [100, 200] and foretold["estimate"]["downtime_ms"] > 1000
+
+
+@pytest.mark.parametrize("check", [False, True])
+def test_a_budget_counts_the_partner(check):
+    lab = pairs(1, partner={"type": "ct", "tags": "db"})
+    result = task(lab, "migrate", guest="100", target="pve2", max_down={"db": 0}, check=check)
+    assert result["failure"]["kind"] == "blocked" and tasks(lab, "hamigrate") == []
+
+
+@pytest.mark.parametrize("guest", ["100", ["100", "101"]], ids=str)
+def test_a_partner_that_does_not_start_fails_the_task_and_stops_no_other(guest):
+    lab = pairs(2, faults=NO_START)
+    result = task(lab, "migrate", guest=guest, target="pve2", parallel=4, **TOKEN)
+    assert result["failed"] and "200 ct200" in result["msg"]
+    lab.advance(600)
+    assert places(lab)[201] == "pve1"
+
+
+@pytest.mark.parametrize("parallel", [1, 8])
+def test_a_drain_stops_only_the_first_container_of_four_pairs(parallel):
+    lab = pairs(4, faults=NO_START)
+    result = task(lab, "drain", node="pve1", pinned="auto", parallel=parallel)
+    lab.advance(600)
+    (off,) = {200, 201, 202, 203} - places(lab).keys()
+    assert result["failed"] and f"ct{off}" in result["msg"]
+
+
+def test_unnamed_partners_count_against_the_limit():
+    lab = pairs(2, partner=BIG)
+    succeeds(lab, "migrate", guest=["100", "101"], target="pve2", parallel=1)
+    assert set(places(lab).values()) == {"pve2"} and most_at_once(lab.cluster, lambda item: item.node) == 2
+
+
+def test_a_second_run_waits_for_the_partner_that_the_first_has_left_migrating():
+    lab = pairs(1, partner=BIG | {"memory": "128G", "memory_used": "120G"})
+    assert task(lab, "migrate", guest="100", target="pve2", timeout="60s")["failure"]["kind"] == "timeout"
+    assert places(lab)[100] == "pve2" and lab.cluster.guest(200).node == "pve1"
+    assert succeeds(lab, "migrate", guest="100", target="pve2")["partners"][0]["moved"]
+    assert lab.cluster.guest(200).node == "pve2"
+
+
+@pytest.mark.parametrize("features", [(), ("everyday",)], ids=str)
+def test_a_group_whose_target_dies_holds_its_slots_and_is_tried_again_as_one(features):
+    lab = pairs(2, partner=BIG, leader=BIG, nodes=5)
+    died = []
+
+    def cut_power():
+        for move in tasks(lab, "qmigrate"):
+            if not died and move.running and len(move.lines) > 15:
+                died.append(next(name for name in lab.cluster.nodes if f"to node '{name}'" in "\n".join(move.lines)))
+                lab.cluster.power_off(lab.cluster.nodes[died[0]])
+
+    lab.cluster.engine.every(1, cut_power)
+    succeeds(lab, "drain", node="pve1", parallel=1, features=features)
+    lab.advance(900)
+    good = sorted(move.id for move in tasks(lab, "qmigrate") if move.exitstatus == "OK")
+    assert died and good == ["100", "101", "200", "201"]
+    assert most_at_once(lab.cluster, lambda item: item.node) == 2
