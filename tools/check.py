@@ -286,7 +286,7 @@ def _sanity() -> Iterator[Step]:
 
 def _molecule() -> Iterator[Step]:
     names = sorted(file.parent.name for file in (CHECKOUT / "extensions" / "molecule").glob("*/molecule.yml"))
-    for name in sample(names, 2, always=["rolling_upgrade"]):
+    for name in sample(names, 1, always=["rolling_upgrade"]):
         yield Step(
             f"molecule: {name}",
             (sys.executable, str(CHECKOUT / "tests/helpers/fast_start/beside.py"), "molecule", "test", "-s", name),

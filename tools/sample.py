@@ -15,6 +15,7 @@ from typing import TypeVar
 from tools.area import CHECKOUT
 
 Row = TypeVar("Row")
+_PRODUCT = ("plugins/**/*.py", "roles/**/*.yml", "roles/**/*.j2", "playbooks/**/*.yml", "playbooks/**/*.j2")
 
 
 def seed() -> str:
@@ -44,9 +45,9 @@ def _lot(name: str) -> bytes:
 
 
 def seed_of_checkout() -> str:
-    """Return a checksum of the plugins. A commit that leaves them alone gets the same sample, so no failure is lost."""
+    """Return a checksum of the product. A commit that leaves it alone gets the same sample, so no failure is lost."""
     checksum = hashlib.sha256()
-    for file in sorted((CHECKOUT / "plugins").rglob("*.py")):
+    for file in sorted(file for pattern in _PRODUCT for file in CHECKOUT.glob(pattern)):
         checksum.update(file.read_bytes())
     return checksum.hexdigest()[:12]
 

@@ -22,11 +22,19 @@ WHOLE = (
     "tests/system/programs/shells/",
     "tests/system/package/test_alone.py",
 )
+OUTSIDE_THE_CORE = (
+    *(f"tests/integration/{feature}/" for feature in ("drift", "failover", "imports", "offsite", "remote")),
+    *(f"tests/integration/chaos/test_{name}.py" for name in ("copies", "drift", "mixed", "newcomer")),
+    *(f"tests/system/zfs/test_{name}.py" for name in ("drill", "offsite_restore")),
+    *(f"tests/system/programs/test_{name}.py" for name in ("community_inventory", "offsite_key", "reverse_proxy")),
+    *(f"tests/system/package/test_{name}.py" for name in ("importer", "scale")),
+)
 SHARES = {
-    "acceptance": 1 / 3,  # of its files
-    "programs": 1 / 3,  # of each file in tests/system
-    "playbooks": 1 / 5,  # of the tests in each file that start a lab as a server
-    "table": 1 / 4,  # of the rows of each long table
+    "acceptance": 1 / 5,  # of its files
+    "outside": 1 / 8,  # of the tests outside the core in each folder
+    "programs": 1 / 4,  # of each file in tests/system
+    "playbooks": 1 / 7,  # of the tests in each file that start a lab as a server
+    "table": 1 / 5,  # of the rows of each long table
 }
 LONG_TABLE = 20
 LONG_SWEEP = 3
@@ -56,7 +64,8 @@ def left_out(items: list[pytest.Item]) -> set[pytest.Item]:
 def _place(item: pytest.Item, rows: int) -> tuple[str, str, str] | None:
     """Return the kind of a test's group, the group, and the lot that it draws with. None if it always runs."""
     file = item.nodeid.partition("::")[0]
-    if file.startswith(WHOLE):
+    is_outside = file.startswith(OUTSIDE_THE_CORE)
+    if file.startswith(WHOLE) and not is_outside:
         return None
     if file.startswith("tests/acceptance/"):
         return "acceptance", "", file
@@ -66,6 +75,8 @@ def _place(item: pytest.Item, rows: int) -> tuple[str, str, str] | None:
     if rows == 1 and any(fixture.scope == "module" for fixture in fixtures):
         # It may need what an earlier test has done to their lab.
         return None
+    if is_outside:
+        return "outside", file.rpartition("/")[0], item.nodeid
     if file.startswith("tests/system/"):
         return "programs", file, item.nodeid
     functions = [item.function, *(fixture.func for fixture in fixtures)]

@@ -4,7 +4,9 @@
 
 from types import SimpleNamespace
 
-from tests.helpers.sampling import left_out
+import pytest
+
+from tests.helpers.sampling import OUTSIDE_THE_CORE, left_out
 from tools import sample as sampling
 from tools.sample import sample
 
@@ -28,13 +30,14 @@ def test_a_sample_is_repeated_and_keeps_the_rows_that_found_a_fault(monkeypatch)
     assert seen == set(ROWS)
 
 
-def test_without_git_the_plugins_choose(monkeypatch, tmp_path):
+@pytest.mark.parametrize("name", ["plugins/one.py", "roles/one/tasks/main.yml", "playbooks/one.yml"])
+def test_without_git_the_product_chooses(monkeypatch, tmp_path, name):
     monkeypatch.setattr(sampling, "CHECKOUT", tmp_path)
-    (tmp_path / "plugins").mkdir()
-    (tmp_path / "plugins/one.py").write_text("1")
+    (tmp_path / name).parent.mkdir(parents=True)
+    (tmp_path / name).write_text("1")
     first = sampling.seed_of_checkout()
     assert sampling.seed_of_checkout() == first
-    (tmp_path / "plugins/one.py").write_text("2")
+    (tmp_path / name).write_text("2")
     assert sampling.seed_of_checkout() != first
 
 
@@ -62,3 +65,12 @@ def test_each_sample_has_the_marked_tests_and_one_of_each_real_program(monkeypat
         dropped = left_out([*sweep, long, *certain])
         assert dropped - set(sweep) == {long}
         assert len(dropped.intersection(sweep)) == 6
+
+
+def test_a_feature_outside_the_core_has_a_smaller_sample(monkeypatch):
+    monkeypatch.setenv("SAMPLE", "commit")
+    core = [Item(f"tests/integration/drain/test_a.py::test_{number}") for number in range(16)]
+    outside = [Item(f"tests/integration/drift/test_a.py::test_{number}") for number in range(16)]
+    dropped = left_out([*core, *outside])
+    assert (len(dropped), dropped.intersection(core)) == (14, set())
+    assert [path for path in OUTSIDE_THE_CORE if not (sampling.CHECKOUT / path).exists()] == []
