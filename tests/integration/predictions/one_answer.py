@@ -80,7 +80,9 @@ def compare(seed, say=lambda *_words: None):
     tried = Counter(guest_tasks(lab.cluster, *_TASKS_OF_A_MIGRATION)) - before
     failures = [row for row in done.get("guests", [done]) if row.get("failed")]
     is_refused = any(row["failure"].get("guest") not in tried for row in failures)
-    if bool(foretold.get("failed")) != bool(checked.get("failed")):
+    # The one intended difference: a play may shut the guest down between preflight and its migration.
+    is_early = options.get("mode") == "offline" and "option-refused" in _warnings(foretold)
+    if bool(foretold.get("failed")) != bool(checked.get("failed")) and not (is_early and checked.get("failed")):
         differences.append("preflight and check mode differ")
     if (is_refused and not checked.get("failed")) or (checked.get("failed") and not failures):
         differences.append("check mode and the run differ")
