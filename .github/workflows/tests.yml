@@ -33,6 +33,8 @@ jobs:
         target: [test, test-rest]
     steps:
       - uses: actions/checkout@v4
+        # The witness takes releases from the history.
+        with: {fetch-depth: 0}
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: make ${{ matrix.target }}
 

@@ -4,8 +4,8 @@
 
 from __future__ import annotations
 
-from tests.integration.witness.drawn import draw
-from tests.integration.witness.journeys import WORK, Journey
+from tests.integration.witness import runs
+from tests.integration.witness.outcome import WRONG
 from tests.integration.witness.scenes import SCENES
 from tests.integration.witness.trial import Trial, names_of
 
@@ -17,13 +17,10 @@ def measure(tiny: bool = False) -> dict[str, float]:
     for scene in SCENES[:1] if tiny else SCENES:
         names = set(names_of(scene)[: 2 if tiny else None])
         results |= Trial(scene, names.__contains__).play()
-    drawn: list[list[str]] = []
-    for seed in range(1 if tiny else 300):
-        layout = draw(seed)
-        drawn += [Journey(layout, seed).play(work) for work in (WORK[:1] if tiny else WORK)]
+    drawn = [runs.play(name).verdict for name in runs.names_of(runs.CLUSTERS, runs.CALLS)[: 1 if tiny else None]]
     return {
         "witness_rows": len(results),
         "witness_wrong": sum(map(bool, results.values())),
         "witness_drawn_runs": len(drawn),
-        "witness_drawn_wrong": sum(map(bool, drawn)),
+        "witness_drawn_wrong": drawn.count(WRONG),
     }

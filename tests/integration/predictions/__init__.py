@@ -14,7 +14,7 @@ import sys
 from tools.area import COLLECTIONS
 from tools.tree import sync
 
-if "pytest" not in sys.modules:
+# The tests have loaded the collection already, and the witness may have loaded that of a release.
+if "ansible_collections.pve.mobility" not in sys.modules and str(COLLECTIONS) not in sys.path:
     sync()
-if str(COLLECTIONS) not in sys.path:
     sys.path.insert(0, str(COLLECTIONS))

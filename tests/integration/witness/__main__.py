@@ -3,6 +3,7 @@
 """``python -m tests.integration.witness [ROW...]``: play rows of the table, and print those that are wrong."""
 
 import argparse
+import gc
 import importlib.util
 import os
 import random
@@ -13,14 +14,13 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 from unittest import mock
 
-import yaml
-
+from tests.integration.witness import runs
+from tests.integration.witness.comparison import compare
 from tests.integration.witness.logins import LOGINS, WITH_HA
-from tests.integration.witness.releases import REFUSED, WRONG, check_out, outcomes_in, setbacks, witness
+from tests.integration.witness.outcome import REFUSED, WRONG
+from tests.integration.witness.releases import Kept, check_out, commit_of
 from tools import area
 from tools.tree import sync
-
-_OF_DRAWN = ("drawn", "seed", "command", "login")
 
 
 def parse_options():
@@ -30,17 +30,24 @@ def parse_options():
     parser.add_argument("--fault", default="*")
     parser.add_argument("--end", default="*")
     parser.add_argument("--sample", type=int, metavar="N", help="only so many rows of each scene")
-    parser.add_argument("--seed", default="0", help="chooses the sample, or the first of the drawn clusters")
-    parser.add_argument("--drawn", type=int, metavar="N", help="instead of the table, work on so many drawn clusters")
+    parser.add_argument("--seed", default="0", help="chooses the sample, or the first drawn cluster and call")
+    parser.add_argument("--drawn", type=int, default=0, metavar="N", help="instead, work on so many drawn clusters")
+    parser.add_argument("--calls", type=int, default=0, metavar="N", help="instead, make so many drawn calls")
+    parser.add_argument("--runs", action="store_true", help="instead, play the named runs, such as 7/drain or 7/call")
+    parser.add_argument("--quiet", action="store_true", help="print no line for each drawn run")
     parser.add_argument("--list", action="store_true", help="only print the names of the rows")
     parser.add_argument("--show", action="store_true", help="print all that happens in each row")
     parser.add_argument("--login", choices=LOGINS | WITH_HA, help="use this login on each drawn cluster")
     parser.add_argument("--logins", action="store_true", help="instead, run ansible-playbook: RELEASE/LOGIN/WORK")
     parser.add_argument("--checkout", help="try the collection of another folder, release or commit")
-    parser.add_argument("--beside", action="append", default=[], metavar="RELEASE", help="list what it does better")
+    parser.add_argument("--beside", action="append", default=[], metavar="RELEASE", help="list the differences")
     options = parser.parse_args()
-    if options.beside and not (options.drawn or options.logins):
-        parser.error("--beside needs --drawn or --logins")
+    options.is_table = not (options.drawn or options.calls or options.runs or options.logins)
+    if options.beside and options.is_table:
+        parser.error("--beside needs --drawn, --calls, --runs or --logins")
+    for release in [*options.beside, *([] if Path(options.checkout or ".").is_dir() else [options.checkout])]:
+        if not commit_of(release):
+            parser.error(f"{release} is no release or commit in the history of this checkout")
     return options
 
 
@@ -54,6 +61,7 @@ def use_checkout(checkout, folder):
         check_out(checkout, link)
     checkout = link.resolve()
     sys.path.insert(0, folder)
+    os.environ["ANSIBLE_COLLECTIONS_PATH"] = folder
     spec = importlib.util.spec_from_file_location(
         "tests.helpers.upgrade_job", checkout / "tests/helpers/upgrade_job.py"
     )
@@ -70,53 +78,60 @@ def is_named(name, options):
     return any(fnmatchcase(name, pattern) for pattern in options.rows or ["*"])
 
 
-def play_drawn(options):
-    from tests.integration.witness.drawn import draw
-    from tests.integration.witness.journeys import WORK, Journey
+def chosen_runs(options):
+    if options.runs:
+        return options.rows
+    if options.logins:
+        from tests.integration.witness.ways_in import ROWS
 
-    for seed in range(int(options.seed), int(options.seed) + options.drawn):
-        works = [work for work in WORK if fnmatchcase(work, options.command) and is_named(f"{seed}/{work}", options)]
-        if not works:
-            continue
-        layout = draw(seed)
-        if options.show:
-            print(yaml.safe_dump(layout, default_flow_style=None, width=120))
-        for work in works:
-            yield Journey(layout, seed, options.show, options.login).outcome(work)
+        return [name for name in ROWS if is_named(name, options)]
+    names = runs.names_of(options.drawn, options.calls, int(options.seed))
+    if options.command == "*":
+        names = filter(runs.is_compared, names)
+    return [name for name in names if is_named(name, options) and fnmatchcase(name, f"*/{options.command}")]
 
 
-def play_logins(options, collections):
+def outcome_of(name, options, collections):
+    """Play a run, unless it is one of a commit and is kept."""
     from tests.integration.witness.ways_in import ROWS, play_row
 
-    for name in ROWS:
-        if is_named(name, options):
-            yield play_row(name, collections)
+    is_commit = options.checkout and not Path(options.checkout).is_dir()
+    kept = Kept(options.checkout, options.login) if is_commit and not options.show else None
+    outcome = kept and kept.get(name)
+    if not outcome:
+        outcome = play_row(name, collections) if name in ROWS else runs.play(name, options.show, options.login)
+        if kept:
+            kept.put(outcome)
+    return outcome
 
 
 def run_and_compare(options, collections):
-    """Print a line for each run, and then one for each that an earlier release does better."""
-    if options.logins:
-        runs, same = play_logins(options, collections), ["--logins"]
-    else:
-        runs = play_drawn(options)
-        same = [f"--{name}={vars(options)[name]}" for name in _OF_DRAWN if vars(options)[name]]
-    ours = []
-    for outcome in runs:
-        print(outcome, flush=True)
-        ours.append(outcome)
-    if not ours:
+    """Print a line for each run, and one for each difference from a release that is not intended."""
+    names = chosen_runs(options)
+    if not names:
         sys.exit("No run has such a name.")
-    counts = Counter(outcome.verdict for outcome in ours)
-    print(f"{len(ours)} runs, {counts[WRONG]} wrong, {counts[REFUSED]} refused")
-    # No release can do better than a run that has finished without a shutdown.
-    doubtful = [outcome for outcome in ours if outcome.shutdowns or not outcome.is_finished]
-    worse = []
-    for release in options.beside:
-        output = witness(release, *same, *(outcome.name for outcome in doubtful)) if doubtful else ""
-        lines = list(setbacks(doubtful, outcomes_in(output)))
-        print(f"{len(lines)} worse than with {release}", *lines, sep="\n  ", flush=True)
-        worse += lines
-    return int(bool(counts[WRONG] or worse))
+    releases = [Kept(release, options.login) for release in options.beside]
+    for kept in releases:
+        kept.complete(names)
+    counts, different, intended = Counter(), Counter(), Counter()
+    for number, name in enumerate(names, 1):
+        outcome = outcome_of(name, options, collections)
+        counts[outcome.verdict] += 1
+        if not options.quiet:
+            print(outcome, flush=True)
+        for kept in releases:
+            lines, entries = compare(outcome, kept.get(name), kept.release)
+            print("".join(f"DIFFERS {line}\n" for line in lines), end="", flush=True)
+            different[kept.release] += bool(lines)
+            intended.update(f"{entry}, beside {kept.release}" for entry in entries)
+        if number % 100 == 0 or number == len(names):
+            so_far = f"{number} of {len(names)} runs, {counts[WRONG]} wrong, {counts[REFUSED]} refused"
+            print(f"{options.checkout or 'The checkout'}: {so_far}, {sum(os.times()[:2]):.0f} s", flush=True)
+    for entry, count in sorted(intended.items()):
+        print(f"{count} runs differ as intended: {entry}")
+    for release, count in different.items():
+        print(f"{count} runs differ from {release} in another way")
+    return int(bool(counts[WRONG] or different.total()))
 
 
 def run_table(options):
@@ -152,13 +167,14 @@ def run_table(options):
 
 def main():
     options = parse_options()
+    gc.set_threshold(50_000)
     with tempfile.TemporaryDirectory() as folder:
         if options.checkout is None:
             sync()
             sys.path.insert(0, str(area.COLLECTIONS))
         else:
             use_checkout(options.checkout, folder)
-        if options.drawn or options.logins:
+        if not options.is_table:
             return run_and_compare(options, folder if options.checkout else area.COLLECTIONS)
         return run_table(options)
 

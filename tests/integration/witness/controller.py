@@ -82,8 +82,11 @@ class Controller:
 
     def module(self, name, of_action=None, check=False, **options):
         """Return the result of a module. :raises Failed: it has failed."""
+        return self.checked(self.result_of(name, of_action, check, options))
+
+    def result_of(self, name, of_action, check, options):
         cluster, code = self.world.cluster, module_code(name)
-        options |= {"take_over": self.take_over} if "take_over" in code.SPEC else {}
+        options = options | ({"take_over": self.take_over} if "take_over" in code.SPEC else {})
 
         def work(call):
             call.session.host_of = self._by_inventory
@@ -95,7 +98,9 @@ class Controller:
             checked = ArgumentSpecValidator(code.SPEC).validate({**access, "api_host": list(cluster.nodes), **options})
             assert not checked.error_messages, checked.error_messages
             params = checked.validated_parameters
-            result = surface.run_module_work(code.SPEC, work, params, check=check, report=Screen(self.say))
+            return surface.run_module_work(code.SPEC, work, params, check=check, report=Screen(self.say))
+
+    def checked(self, result):
         if "exception" in result:
             raise Crashed(result["exception"])
         if result.get("failed"):

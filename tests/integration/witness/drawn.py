@@ -19,11 +19,15 @@ def draw(seed):
     frame = _frame(dice)
     while True:
         layout = frame | _guests_and_rules(dice, frame)
-        cluster = World(layout).cluster
-        if infeasible(all_rules(cluster), list(cluster.nodes)):
-            continue
-        if not guest_tasks(cluster, "qmigrate", "vzmigrate") and not any(all_run(cluster)):
+        if is_at_rest(layout):
             return layout
+
+
+def is_at_rest(layout):
+    cluster = World(layout).cluster
+    if infeasible(all_rules(cluster), list(cluster.nodes)):
+        return False
+    return not guest_tasks(cluster, "qmigrate", "vzmigrate") and not any(all_run(cluster))
 
 
 def has_groups(layout):

@@ -2,102 +2,72 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Plays each kind of work on a drawn cluster. Nothing goes wrong, except for the node that is recovered."""
 
-import os
 import random
-from contextlib import contextmanager
-from unittest import mock
 
-from tests.helpers.wire import connected, scratch
 from tests.integration.witness import goals
-from tests.integration.witness.controller import Controller, Crashed, Failed
+from tests.integration.witness.additions import MIXED_CONTAINER
+from tests.integration.witness.controller import Controller, Failed
 from tests.integration.witness.drawn import has_balancer, has_groups
 from tests.integration.witness.goals import SOURCE
-from tests.integration.witness.judge import Harm, Judge, changed_settings, guest_tasks, harm_to_guests, settings
-from tests.integration.witness.limits import CHOICES, exceeded_limits
+from tests.integration.witness.judge import (
+    MIGRATIONS,
+    Harm,
+    Judge,
+    changed_settings,
+    guest_tasks,
+    harm_to_guests,
+    settings,
+)
+from tests.integration.witness.limits import CHOICES
 from tests.integration.witness.logins import LOGINS, ROOT, WITH_HA
-from tests.integration.witness.releases import REFUSED, RIGHT, WRONG, Outcome
+from tests.integration.witness.run import Run
 from tests.integration.witness.trial import OUTAGE, SETTLE
+from tests.integration.witness.ways import partner_groups
 from tests.integration.witness.world import World
 
-WORK = ("migrate", "drain", "upgrade", "recovery")
 
-
-class Journey:
-    """One kind of work, there and back.
-
-    :param login: the name of a login, instead of the drawn one.
-    :ivar refusal: why the work was refused before it changed anything.
-    """
+class Journey(Run):
+    """One kind of work, there and back. :param login: the name of a login, instead of the drawn one."""
 
     def __init__(self, layout, seed, show=False, login=None):
-        self.layout, self.dice, self.show = layout, random.Random(f"work {seed}"), show
-        self.world = World(layout)
-        self.lab, self.cluster = self.world.lab, self.world.cluster
-        self.judge = Judge(self.world, settings(self.cluster))
-        self.homes = self._places()
-        self.harms, self.refusal = [], ""
-        self.seed, self.is_finished, self.printed = seed, False, []
         user = random.Random(f"user {seed}")
         self.limits = user.choice(CHOICES)
-        self.login = (LOGINS | WITH_HA)[login or user.choice(["root", *LOGINS, *WITH_HA])]
+        super().__init__(layout, (LOGINS | WITH_HA)[login or user.choice(["root", *LOGINS, *WITH_HA])], show)
+        self.seed, self.dice = seed, random.Random(f"work {seed}")
+        self.judge = Judge(self.world, settings(self.cluster))
+        self.homes = self._places()
         self._say(f"{self.login}, with the limits {self.limits}")
 
     def outcome(self, work):
         """Play the work, and return how it has ended."""
-        why = "; ".join(self.play(work))
-        verdict = REFUSED if self.refusal else RIGHT
-        name = f"{self.seed}/{work}"
-        return Outcome(name, WRONG if why else verdict, self.is_finished, self.shutdowns(), why or self.refusal)
+        self.play(work)
+        return self._outcome(f"{self.seed}/{work}")
 
     def play(self, work):
         """Return the reasons why the run is wrong. Neither ``status`` nor a second lab excuses any."""
-        with scratch(), connected(self.lab), mock.patch.object(os, "fsync", lambda _file: None):
+        with self._playing():
             try:
                 getattr(self, f"_{work}")()
-                self.is_finished = True
+                self.is_finished = not self.refusal
             except Failed as failure:
                 self._note_failure(failure)
-            except Crashed as crash:
-                self.harms.append(Harm("crash", None, str(crash)))
             self.lab.advance(OUTAGE / 2)
-            for row in self._controller().module("status_info")["work"]:
+            for row in Controller(self.world, self._say, False, self.login).module("status_info")["work"]:
                 self.harms.append(Harm("unfinished", None, f"the {row['kind']} is still recorded"))
+        self._note_end()
         self.harms += harm_to_guests(self.world)
         self.harms += changed_settings(self.judge.before, self.cluster)
         self.harms += self.judge.wrong_ways()
-        return list(dict.fromkeys(map(str, self.harms)))
-
-    def shutdowns(self):
-        return guest_tasks(self.cluster, "qmshutdown", "vzshutdown")
+        return self._reasons()
 
     def _note_failure(self, failure):
         self._say(f"[failed] {failure}")
-        has_moved = self.shutdowns() or guest_tasks(self.cluster, "qmigrate", "vzmigrate")
+        has_moved = self.shutdowns() or guest_tasks(self.cluster, *MIGRATIONS)
         has_rebooted = any(node.boot_time > self.cluster.engine.epoch for node in self.cluster.nodes.values())
         if has_moved or has_rebooted:
             self.harms.append(Harm("unfinished", None, " ".join(str(failure).split())))
         else:
             self.refusal = " ".join(str(failure).split())
-
-    def _say(self, text):
-        self.printed.append(text)
-        if self.show:
-            print(f"{self.lab.now:7.1f} s  {text}")
-
-    def _controller(self):
-        return Controller(self.world, self._say, take_over=False, login=self.login)
-
-    @contextmanager
-    def _within_limits(self):
-        since, self.printed = self.cluster.engine.now, []
-        yield self._controller()
-        self.harms += exceeded_limits(self.cluster, self.limits, since, " ".join(self.printed))
-
-    def _places(self):
-        return {vmid: entry.node for vmid, entry in self.cluster.fs.vmlist.items()}
-
-    def _claim(self, missing):
-        self.harms += [Harm("untrue", subject, f"it exits with 0, but {subject} {text}") for subject, text in missing]
 
     def _claim_all_at_home(self):
         # The balancer has the last word on where guests belong.
@@ -106,20 +76,49 @@ class Journey:
             self._claim(goals.all_run(self.cluster))
 
     def _migrate(self):
-        vmid = self.dice.choice(list(self.homes))
-        targets = [node for node in self.cluster.nodes if node != self.homes[vmid]]
+        first = self.dice.choice(list(self.homes))
+        targets = [node for node in self.cluster.nodes if node != self.homes[first]]
         self.dice.shuffle(targets)
-        self._controller().module("migrate", guest=[vmid], target=targets)
-        self._claim([] if self._places()[vmid] in targets else [(vmid, "has not migrated")])
+        share = self.dice.choice((0, 0.5, 1))
+        others = [vmid for vmid, node in self.homes.items() if node == self.homes[first] and vmid != first]
+        guests = [first, *(vmid for vmid in others if self.dice.random() < share)]
+        try:
+            with self._migrating(self.limits, partner_groups(self.cluster)):
+                self._user().module("migrate", guest=guests, target=targets, **self.limits)
+        except Failed as failure:
+            # Each guest of a list is refused by itself.
+            touched = {*self.shutdowns(), *guest_tasks(self.cluster, *MIGRATIONS)}
+            stayed = {vmid for vmid in guests if self._places()[vmid] not in targets}
+            if not stayed or stayed & touched:
+                raise
+            self.refusal = " ".join(str(failure).split())
+        else:
+            self._claim((vmid, "has not migrated") for vmid in guests if self._places()[vmid] not in targets)
 
     def _drain(self):
-        maintenance = True if has_balancer(self.layout) else self.dice.choice((None, None, True))
-        with self._within_limits() as controller:
-            controller.drain_node("drained", maintenance, pinned="auto", require_empty=True, **self.limits)
+        insists = has_balancer(self.layout) and MIXED_CONTAINER not in self.homes
+        self._empty_the_node(True if insists else self.dice.choice((None, None, True)))
+        self._return()
+
+    def _maintenance(self):
+        """A drain whose maintenance mode ``node_maintenance`` ends. A later return has to do the rest."""
+        self.login = self.login.with_shells("ha")
+        self._empty_the_node(True)
+        with self._migrating({}):
+            self._user().module("node_maintenance", node=SOURCE, state="inactive")
+        self.lab.advance(OUTAGE)
+        self._note_end()
+        self._return()
+
+    def _empty_the_node(self, maintenance):
+        with self._migrating(self.limits):
+            self._user().drain_node("drained", maintenance, pinned="auto", require_empty=True, **self.limits)
         self.lab.advance(OUTAGE)
         self._claim(goals.drained(self.cluster))
-        with self._within_limits() as controller:
-            controller.drain_node("returned", **self.limits)
+
+    def _return(self):
+        with self._migrating(self.limits):
+            self._user().drain_node("returned", **self.limits)
         self._claim_all_at_home()
 
     def _upgrade(self):
@@ -127,34 +126,37 @@ class Journey:
         only_reboots = not is_major and "upgrade" not in self.layout["node_defaults"]
         homing = self.dice.choice(("end", "each"))
         self.login = self.login.with_shells()
-        with self._within_limits() as controller:
-            controller.upgrade(pinned="auto", homing=homing, major=is_major, restart_only=only_reboots, **self.limits)
+        with self._migrating(self.limits):
+            self._user().upgrade(pinned="auto", homing=homing, major=is_major, restart_only=only_reboots, **self.limits)
         self._claim(goals.nodes_upgraded(self.cluster.nodes, self.cluster))
         self._claim_all_at_home()
 
     def _recovery(self):
-        # Before 9.0, no feature of a token can change a replication job.
-        self.login = ROOT if has_groups(self.layout) else self.login.with_shells("recovery")
+        self.login = self.login.with_shells("recovery")
         self.world.do(World.write_data)
         self.world.do(World.cut_power, SOURCE)
         self.lab.advance(self.dice.choice((40, OUTAGE)))
         # Only a run that has failed is repeated. It may fail again, because a guest may have no other node.
         for _run in range(2):
-            has_succeeded = self._recover(may_fail=True, powered_off=[SOURCE])
+            self.refusal = self._failure_of_recovery()
             self.lab.advance(OUTAGE)
-            if has_succeeded:
+            if not self.refusal:
                 break
+        if "Permission is missing" in self.refusal:
+            # Before 9.0, the token cannot hold a replication job. Its work stays unfinished, and root does the rest.
+            self.login = ROOT
+            self._failure_of_recovery()
         self.world.do(World.repair)
         self.lab.advance(SETTLE)
         self._recover(state="returned")
 
-    def _recover(self, may_fail=False, **options):
+    def _failure_of_recovery(self):
         try:
-            result = self._controller().module("recover_node", node=SOURCE, **options)
+            self._recover(powered_off=[SOURCE])
         except Failed as failure:
-            if not may_fail:
-                raise
             self._say(f"[failed] {failure}")
-            return False
-        self._say("\n".join(result["lines"]))
-        return True
+            return " ".join(str(failure).split())
+        return ""
+
+    def _recover(self, **options):
+        self._say("\n".join(self._user().module("recover_node", node=SOURCE, **options)["lines"]))

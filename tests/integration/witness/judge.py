@@ -12,11 +12,12 @@ from pve_lab.ha.groups import with_failback
 from pve_lab.ha.rules import all_rules
 from pve_lab.pve import twice
 from tests.integration.witness.goals import AWAY, MISPLACED, OFF, config, disks, works
-from tests.integration.witness.ways import live_vms
+from tests.integration.witness.ways import live_vms, partner_groups
 from tests.integration.witness.world import World
 
 _GUEST_OPTIONS = ("onboot", "startup", "cpu", "usb0", "protection")
 _HA_DEFAULTS = {"state": "started", "failback": "1", "auto-rebalance": "1"}
+MIGRATIONS = ("qmigrate", "vzmigrate")
 OF_PROXMOX = ("twice", "lost", "off", "stuck")
 """The kinds of harm that Proxmox VE can do without us, once a node has failed or a person has acted."""
 
@@ -61,8 +62,8 @@ def changed_settings(before, cluster):
             yield Harm("setting", (subject, name), f"{name} of {subject} was {old} and is {new}")
 
 
-def harm_to_guests(world):
-    """Yield what has happened to the guests, whoever has done it."""
+def lasting_harm(world):
+    """Yield the guests that have run twice, or have lost data."""
     cluster = world.cluster
     for sentence in twice.listed(cluster):
         yield Harm("twice", int(sentence.split()[0]), sentence)
@@ -71,6 +72,12 @@ def harm_to_guests(world):
     for mark, vmid in world.marks.items():
         if mark not in kept:
             yield Harm("lost", vmid, f"no volume has {mark}")
+
+
+def harm_to_guests(world):
+    """Yield what has happened to the guests, whoever has done it."""
+    cluster = world.cluster
+    yield from lasting_harm(world)
     for vmid, entry in cluster.fs.vmlist.items():
         service = cluster.ha.status.services.get(cluster.ha.sid(entry))
         if not works(cluster, vmid):
@@ -110,6 +117,32 @@ def needless_moves(cluster, since):
 def guest_tasks(cluster, *types):
     """Return the VMID of each task of these types."""
     return [int(task.id) for name in cluster.nodes for task in cluster.tasks.of_node(name) if task.type in types]
+
+
+def balanced(cluster, since=0):
+    """Return the VMID of each guest that the balancer has moved, with its partners."""
+    journal = " ".join(text for time, _node, _daemon, text in cluster.ha.journal if time >= since)
+    leaders = map(int, re.findall(r"auto rebalance - \w+ \w+:(\d+)", journal))
+    groups = partner_groups(cluster)
+    return [vmid for leader in leaders for vmid in next((group for group in groups if leader in group), [leader])]
+
+
+def partners_left(cluster, running, since):
+    """Yield the HA partners that are off or still migrate, although a guest of their group has migrated.
+
+    :param running: the guests that ran when the command began.
+    """
+    tasks = [task for name in cluster.nodes for task in cluster.tasks.of_node(name) if task.type in MIGRATIONS]
+    moved = {int(task.id) for task in tasks if task.starttime >= int(since)} - set(balanced(cluster, since))
+    busy = {int(task.id) for task in cluster.tasks.running() if task.type in MIGRATIONS}
+    for group in sorted(map(sorted, partner_groups(cluster))):
+        is_apart = len({cluster.guest(vmid).node for vmid in group}) > 1
+        for vmid in group if moved.intersection(group) else ():
+            service = cluster.ha.status.services.get(cluster.ha.sid(cluster.guest(vmid)))
+            if vmid in busy or (is_apart and service is not None and service.state in ("migrate", "relocate")):
+                yield vmid, "still migrates with its partner"
+            elif vmid in running and not works(cluster, vmid):
+                yield vmid, "is off after the migration of its group"
 
 
 def job_counts(cluster):

@@ -4,7 +4,7 @@
 
 import re
 
-from tests.integration.witness.judge import Harm
+from tests.integration.witness.judge import Harm, balanced
 
 CHOICES = (
     {},
@@ -25,15 +25,16 @@ def _target(task):
 _PLACES = {"parallel": lambda task: task.node, "parallel_target": _target, "parallel_cluster": lambda _task: ""}
 
 
-def most_at_once(cluster, place_of, tasks=None):
-    """Return the most migrations that have shared a place, such as their source."""
+def most_at_once(cluster, place_of, tasks=None, groups=()):
+    """Return the most migrations that have shared a place, such as their source, unless all were of one group."""
     tasks = _migrations(cluster) if tasks is None else tasks
     most = 0
     for task in tasks:
         # The start of a task is rounded down to a second.
         moment = task.starttime + 1
         beside = [other for other in tasks if other.starttime < moment < (other.endtime or cluster.engine.now)]
-        most = max(most, sum(place_of(other) == place_of(task) for other in beside))
+        guests = [int(other.id) for other in beside if place_of(other) == place_of(task)]
+        most = max(most, min(len(guests), 1) if any(group.issuperset(guests) for group in groups) else len(guests))
     return most
 
 
@@ -42,13 +43,15 @@ def _migrations(cluster):
     return [task for task in tasks if task.type in ("qmigrate", "vzmigrate")]
 
 
-def exceeded_limits(cluster, limits, since, printed):
-    """Yield the limits that a command has exceeded without saying so. The balancer's guests are not the command's."""
+def exceeded_limits(cluster, limits, since, printed, groups=()):
+    """Yield the limits that a command has exceeded without saying so. The balancer's guests are not the command's.
+
+    :param groups: HA partners that may exceed a limit while no other guest migrates there, as HA moves them at once.
+    """
     named = " ".join(re.findall(r"does not obey ([\w, ]+)", " ".join(printed.split())))
-    journal = " ".join(text for time, _node, _daemon, text in cluster.ha.journal if time >= since)
-    balanced = re.findall(r"auto rebalance - \w+ \w+:(\d+)", journal)
-    tasks = [task for task in _migrations(cluster) if task.starttime >= int(since) and task.id not in balanced]
+    by_balancer = balanced(cluster, since)
+    tasks = [task for task in _migrations(cluster) if task.starttime >= int(since) and int(task.id) not in by_balancer]
     for name in sorted(limits.keys() & _PLACES.keys()):
-        most = most_at_once(cluster, _PLACES[name], tasks)
+        most = most_at_once(cluster, _PLACES[name], tasks, groups)
         if most > limits[name] and not re.search(rf"\b{name}\b", named):
             yield Harm("crowded", name, f"{most} migrations ran at once with {name}={limits[name]}")

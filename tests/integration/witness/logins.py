@@ -25,6 +25,8 @@ LOGINS = {
     "token+ssh": Login(("everyday",), has_inventory=False),
     "token": Login(("everyday",), has_inventory=False, has_ssh=False),
 }
+FIREWALLED = Login(("everyday",), has_ssh=False)
+"""The inventory has the nodes, but each login runs into its timeout."""
 WITH_HA = {
     "ha+inventory": Login(("everyday", "ha")),
     "ha": Login(("everyday", "ha"), has_inventory=False, has_ssh=False),

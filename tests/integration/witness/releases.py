@@ -1,77 +1,94 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Runs the witness on an earlier release, and compares its runs with ours."""
+"""Runs the witness on an earlier release. What a commit has done in a run is kept, so that it is played only once."""
 
-import json
+import hashlib
+import os
 import subprocess
 import sys
-from dataclasses import dataclass
+from functools import cache
+from pathlib import Path
 
+from tests.integration.witness.outcome import Outcome
 from tools.area import CHECKOUT
 
-COMMITS = {"1.6.0": "749789f4", "1.7.0": "94640fb6", "1.8.0": "530ca277"}
-RIGHT, REFUSED, WRONG = "right", "refused", "WRONG"
+COMMITS = {"1.6.0": "749789f4", "1.7.0": "94640fb6", "1.8.0": "530ca277", "1.9.0": "451dd139"}
+LAST = list(COMMITS)[-1]
+KEPT = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "pve.mobility/witness")
+_HELPERS = ("as_user", "by_token", "client", "inprocess", "lab_host", "session", "wire", "worker")
+_STAGE = (
+    "lab/pve_lab/**/*.py",
+    "tests/integration/witness/*.py",
+    "tests/integration/predictions/draw*.py",
+    "tests/integration/predictions/twists*.py",
+    *(f"tests/helpers/{name}.py" for name in _HELPERS),
+)
+"""All that decides a run besides the collection, unless it is in ``_OFF_STAGE``."""
+_OFF_STAGE = ("test_*", "witness/__main__.py", "witness/comparison.py", "witness/found.py", "witness/releases.py")
 
 
-@dataclass(frozen=True)
-class Outcome:
-    """How one run has ended. It is printed as one line.
-
-    :ivar is_finished: whether all its commands have exited with 0, even if they did harm.
-    :ivar shutdowns: the VMID of each shutdown.
-    """
-
-    name: str
-    verdict: str
-    is_finished: bool
-    shutdowns: list
-    why: str = ""
-
-    def __str__(self):
-        end = "finished" if self.is_finished else "failed"
-        return f"{self.verdict} {self.name}: {end}, shutdowns {sorted(self.shutdowns)} {' '.join(self.why.split())}"
-
-    @classmethod
-    def parse(cls, line):
-        verdict, name, end, _word, rest = line.split(" ", 4)
-        shutdowns, _bracket, why = rest.partition("]")
-        return cls(name.rstrip(":"), verdict, end == "finished,", json.loads(f"{shutdowns}]"), why.strip())
+@cache
+def commit_of(release):
+    """Return the commit that a release or any other name stands for; an empty text if the history lacks it."""
+    command = ["git", "rev-parse", "--verify", "--quiet", f"{COMMITS.get(release, release)}^{{commit}}"]
+    return subprocess.run(command, cwd=CHECKOUT, capture_output=True, text=True, check=False).stdout.strip()
 
 
 def has_history():
-    command = ["git", "cat-file", "-e", COMMITS["1.6.0"]]
-    return subprocess.run(command, cwd=CHECKOUT, capture_output=True, check=False).returncode == 0
+    return bool(commit_of("1.6.0"))
 
 
 def check_out(release, folder):
     """Unpack the collection of a release, or of any commit."""
     parts = ("galaxy.yml", "meta", "playbooks", "plugins", "roles", "tests/helpers")
-    command = ["git", "archive", COMMITS.get(release, release), *parts]
-    archive = subprocess.run(command, cwd=CHECKOUT, capture_output=True, check=False)
-    if archive.returncode:
-        sys.exit(f"{release} is neither a folder, nor a release or commit in the history of this checkout.")
+    archive = subprocess.run(
+        ["git", "archive", commit_of(release), *parts], cwd=CHECKOUT, capture_output=True, check=True
+    )
     folder.mkdir()
     subprocess.run(["tar", "-x"], input=archive.stdout, cwd=folder, check=True)
 
 
 def witness(release, *arguments):
     """Return what the witness prints for a release."""
+    return _start(release, arguments, subprocess.PIPE).stdout
+
+
+def _start(release, arguments, output):
     command = [sys.executable, "-m", "tests.integration.witness", f"--checkout={release}", *arguments]
-    return subprocess.run(command, cwd=CHECKOUT, stdout=subprocess.PIPE, text=True, check=False).stdout
+    return subprocess.run(command, cwd=CHECKOUT, stdout=output, text=True, check=False)
 
 
-def outcomes_in(output):
-    lines = (line for line in output.splitlines() if line.startswith((RIGHT, REFUSED, WRONG)))
-    return {outcome.name: outcome for outcome in map(Outcome.parse, lines)}
+@cache
+def _checksum_of_stage():
+    files = sorted(file for pattern in _STAGE for file in CHECKOUT.glob(pattern))
+    sources = (file.read_bytes() for file in files if not any(map(file.match, _OFF_STAGE)))
+    return hashlib.sha256(b"".join(sources)).hexdigest()[:12]
 
 
-def setbacks(ours, theirs):
-    """Yield a line for each run that the release has finished and we have not, or in which we stop more guests."""
-    for outcome in ours:
-        earlier = theirs.get(outcome.name)
-        if earlier is None:
-            yield f"{outcome.name}: the release has not played it"
-        elif earlier.is_finished and not outcome.is_finished:
-            yield f"{outcome.name}: {outcome.why} The release has finished it: {earlier.why or earlier.verdict}"
-        elif earlier.is_finished and len(set(outcome.shutdowns)) > len(set(earlier.shutdowns)):
-            yield f"{outcome.name}: stops {sorted(set(outcome.shutdowns))}, not {sorted(set(earlier.shutdowns))}"
+class Kept:
+    """The outcomes of one commit, on the lab and the witness as they are now."""
+
+    def __init__(self, release, login=None):
+        self.release, self.login = release, login
+        self.folder = KEPT / _checksum_of_stage() / commit_of(release)[:12] / (login or "drawn")
+
+    def _file(self, name):
+        return self.folder / f"{name.replace('/', '-')}.json"
+
+    def get(self, name):
+        """Return the outcome of a run, or None if it has not been played."""
+        file = self._file(name)
+        return Outcome.from_json(file.read_text(encoding="utf-8")) if file.exists() else None
+
+    def put(self, outcome):
+        self.folder.mkdir(parents=True, exist_ok=True)
+        draft = self.folder / f"draft-{os.getpid()}"
+        draft.write_text(outcome.as_json(), encoding="utf-8")
+        draft.replace(self._file(outcome.name))
+
+    def complete(self, names):
+        """Let another process play the runs that are not kept yet."""
+        if missing := [name for name in names if not self._file(name).exists()]:
+            print(f"{self.release} has to play {len(missing)} runs", flush=True)
+            login = [f"--login={self.login}"] if self.login else []
+            _start(self.release, ["--runs", "--quiet", *login, *missing], None)

@@ -1,44 +1,126 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The count of simultaneous migrations, and the comparison with a release, can fail."""
+"""The comparison lists each kind of difference, and an intended one covers no more than it says."""
+
+import re
+from dataclasses import replace
+from unittest import mock
 
 import pytest
 
-from tests.integration.witness.limits import exceeded_limits
-from tests.integration.witness.releases import REFUSED, RIGHT, Outcome, outcomes_in, setbacks
-from tests.integration.witness.scenes import FAILS_BACK, HA_VM, cluster
-from tests.integration.witness.world import World
+from tests.integration.witness import comparison, releases
+from tests.integration.witness.comparison import KINDS, compare, differences, intended
+from tests.integration.witness.outcome import RIGHT, Outcome, Task, keys_of
+from tools.area import CHECKOUT
+
+KEYS = ["moves", "moves[]", "moves[].lost"]
+TASK = Task("migrate", {"mode": "auto"}, seconds=100, logins=["pve1"], keys=KEYS, sure_keys=KEYS)
+END = {"places": {"100": "pve2", "101": "anywhere"}, "settings": {"HA failback of 100": "1"}}
+RUN = Outcome("1/call", RIGHT, True, [100], migrations=[100], traits=["ha"], tasks=[TASK], **END)
+FAILED = replace(RUN, is_finished=False, tasks=[replace(TASK, error="no (ha-rule)")])
+ENTRY = {"from": "1.8.0", "kinds": ["fails"], "commands": ["migrate"], "says": "ha-rule"}
+
+
+def with_task(**values):
+    return replace(RUN, tasks=[replace(TASK, **values)])
+
+
+def with_end(kind, values):
+    return replace(RUN, **{kind: END[kind] | values})
+
+
+WORSE = [
+    ("fails", FAILED),
+    ("fails", replace(RUN, is_finished=False)),
+    ("off", with_task(off=[101])),
+    ("slower", with_task(seconds=186)),
+    ("logins", with_task(logins=["pve1", "pve2"])),
+    ("key", with_task(keys=["moves", "moves[]"])),
+    ("key", with_task(keys=[])),
+    ("migrations", replace(RUN, migrations=[100, 100])),
+    ("shutdowns", replace(RUN, shutdowns=[101])),
+    ("places", with_end("places", {"100": "pve3"})),
+    ("places", with_end("places", {"101": "pve1, off"})),
+    ("settings", with_end("settings", {"HA failback of 100": "0"})),
+    ("settings", with_end("settings", {"crs of balancer": "ha=static"})),
+]
+
+
+@pytest.mark.parametrize(("kind", "ours"), WORSE)
+def test_a_difference_is_listed(kind, ours):
+    assert [found.kind for found in differences(ours, RUN)] == [kind]
 
 
 @pytest.mark.parametrize(
-    ("limits", "printed", "exceeded"),
+    ("ours", "theirs"),
     [
-        ({"parallel": 1, "parallel_cluster": 2}, "", ["parallel"]),
-        (
-            {"parallel": 1, "parallel_cluster": 1},
-            "and does not obey parallel_cluster (ha-ignores-limits)",
-            ["parallel"],
-        ),
-        ({"parallel": 1}, "and does not obey max_pause and parallel (ha-ignores-limits)", []),
+        (RUN, RUN),
+        (with_task(seconds=185), RUN),
+        (with_task(keys=["moves"]), RUN),
+        (with_end("places", {"101": "pve1"}), RUN),
+        (replace(RUN, migrations=[100, 101]), RUN),
+        (replace(RUN, shutdowns=[], migrations=[]), RUN),
+        (RUN, replace(FAILED, shutdowns=[], migrations=[])),
     ],
 )
-def test_only_a_warning_that_names_the_limit_excuses_it(limits, printed, exceeded):
-    world = World(cluster(HA_VM, FAILS_BACK))
-    world.type("pve2", "ha-manager crm-command node-maintenance enable pve1")
-    world.lab.advance(300)
-    assert [harm.subject for harm in exceeded_limits(world.cluster, limits, 0, printed)] == exceeded
+def test_a_run_that_is_as_good_is_not_listed(ours, theirs):
+    assert list(differences(ours, theirs)) == []
+
+
+@pytest.mark.parametrize(("kind", "listed"), [("blocked", ["key"]), ("task_failed", [])])
+def test_only_failures_of_the_same_kind_must_have_the_same_details(kind, listed):
+    ours = with_task(error="no", kinds=["blocked"], keys=["failure"])
+    theirs = with_task(error="no", kinds=[kind], sure_keys=["failure", "failure.plan"])
+    assert [found.kind for found in differences(ours, theirs)] == listed
+
+
+def test_a_run_that_the_release_has_not_played_is_listed():
+    assert compare(RUN, None, "1.9.0")[0] == ["1/call: 1.9.0 has not played it"]
+
+
+def test_keys_that_are_data_are_left_out():
+    result = {"failure": {"plan": {}}, "names": {"100": "web"}, "moves": [{"lost": []}], "invocation": {}}
+    assert keys_of(result) == {"failure", "failure.plan", "names", "moves", "moves[]", "moves[].lost"}
+    assert keys_of({"moves": [{"lost": []}, {}]}, set.intersection) == {"moves", "moves[]"}
 
 
 @pytest.mark.parametrize(
-    ("ours", "theirs", "is_listed"),
+    ("change", "release", "is_covered"),
     [
-        ((REFUSED, False, []), (RIGHT, True, [100]), True),
-        ((RIGHT, True, [100, 101]), (RIGHT, True, [100]), True),
-        ((RIGHT, True, [100]), (RIGHT, True, [100]), False),
-        ((RIGHT, True, [100]), (REFUSED, False, []), False),
-        ((RIGHT, True, [100]), None, True),
+        ({}, "1.8.0", True),
+        ({}, "1.7.0", True),
+        ({}, "1.9.0", False),
+        ({"kinds": ["slower"]}, "1.8.0", False),
+        ({"commands": ["drain"]}, "1.8.0", False),
+        ({"says": "space"}, "1.8.0", False),
+        ({"shows": "space"}, "1.8.0", False),
+        ({"along_with": "space"}, "1.8.0", False),
+        ({"options": {"mode": "offline"}}, "1.8.0", False),
+        ({"traits": ["ha", "balancer"]}, "1.8.0", False),
+        ({"release_was": "off"}, "1.8.0", False),
     ],
 )
-def test_a_run_that_a_release_does_better_is_listed(ours, theirs, is_listed):
-    printed = str(Outcome("1/drain", *theirs)) if theirs else ""
-    assert any(setbacks([Outcome("1/drain", *ours)], outcomes_in(printed))) is is_listed
+def test_an_entry_only_covers_what_meets_each_of_its_conditions(change, release, is_covered):
+    with mock.patch.multiple(comparison, intended=lambda: {"it": ENTRY | change}, commit_of=str):
+        lines, used = compare(FAILED, RUN, release)
+    assert (bool(lines), used) == (not is_covered, {"it"} if is_covered else set())
+
+
+@pytest.mark.parametrize("name", intended())
+def test_an_intended_difference_is_narrow_and_on_the_page(name):
+    entry = intended()[name]
+    conditions = {"says", "shows", "along_with", "options", "traits", "release_was"}
+    assert entry.keys() - conditions == {"from", "kinds", "commands", "harm", "page"}
+    assert entry.keys() & conditions and set(entry["kinds"]) <= set(KINDS)
+    page = (CHECKOUT / "docs/docsite/rst/updating.rst").read_text(encoding="utf-8")
+    section = re.search(rf"^From {entry['from']}\n(.*?)^From ", page, re.S | re.M)[1]
+    assert entry["page"] in " ".join(section.replace("``", "").split())
+
+
+def test_what_a_commit_has_done_is_kept_until_the_lab_or_the_witness_changes(monkeypatch, tmp_path):
+    monkeypatch.setattr(releases, "KEPT", tmp_path)
+    releases.Kept("1.9.0").put(RUN)
+    assert releases.Kept("1.9.0").get(RUN.name) == RUN
+    assert releases.Kept("1.9.0", "root").get(RUN.name) is None
+    monkeypatch.setattr(releases, "_checksum_of_stage", lambda: "another")
+    assert releases.Kept("1.9.0").get(RUN.name) is None

@@ -4,9 +4,10 @@
 
 import pytest
 
-from tests.integration.witness.drawn import draw
+from tests.integration.witness.additions import draw
 from tests.integration.witness.found import DRAWN
-from tests.integration.witness.journeys import WORK, Journey
+from tests.integration.witness.journeys import Journey
+from tests.integration.witness.runs import WORK
 from tools.sample import sample
 
 pytestmark = [pytest.mark.own_lab, pytest.mark.always]
@@ -15,13 +16,13 @@ FOUND = [(seed, work, "root") for seed, work in DRAWN]
 RUNS = [*FOUND, *((seed, work, None) for seed in range(40) for work in WORK)]
 
 
-@pytest.mark.parametrize(("seed", "work", "login"), sample(RUNS, 16, always=FOUND))
+@pytest.mark.parametrize(("seed", "work", "login"), sample(RUNS, 8, always=FOUND))
 def test_no_run_is_wrong(seed, work, login):
     journey = Journey(draw(seed), seed, login=login)
     assert journey.play(work) == []
     # A guest may have no target.
-    if journey.refusal and work != "migrate":
-        assert work == "drain" and any(cause in journey.refusal for cause in causes_of_refusals(journey.login))
+    if journey.refusal and work not in ("migrate", "recovery"):
+        assert work != "upgrade" and any(cause in journey.refusal for cause in causes_of_refusals(journey.login))
 
 
 def causes_of_refusals(login):

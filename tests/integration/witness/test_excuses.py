@@ -8,13 +8,14 @@ from unittest import mock
 import pytest
 
 from tests.integration.witness import judge as judging
-from tests.integration.witness.controller import Controller, Failed
+from tests.integration.witness.controller import Failed
 from tests.integration.witness.goals import AWAY, MISPLACED, OFF, SOURCE
 from tests.integration.witness.journeys import Journey
 from tests.integration.witness.judge import Harm, Judge, is_named, settings
 from tests.integration.witness.limits import exceeded_limits
 from tests.integration.witness.scenes import CONTAINER, HA_VM, PLAIN, SCENES, cluster
 from tests.integration.witness.trial import Trial
+from tests.integration.witness.user import User
 from tests.integration.witness.world import World
 
 pytestmark = [pytest.mark.always, pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")]
@@ -94,7 +95,7 @@ def test_a_fault_does_not_excuse_a_goal_that_was_missing_before_it():
 
 @pytest.mark.parametrize("has_migrated", [False, True])
 def test_a_failure_is_only_a_refusal_before_the_first_migration(has_migrated):
-    run, module = journey(), Controller.module
+    run, module = journey(), User.module
 
     def fail(controller, name, **options):
         if name != "migrate":
@@ -103,7 +104,7 @@ def test_a_failure_is_only_a_refusal_before_the_first_migration(has_migrated):
             module(controller, name, **options)
         raise Failed("the HA manager migrated it back")
 
-    with mock.patch.object(Controller, "module", fail):
+    with mock.patch.object(User, "module", fail):
         reasons = run.play("migrate")
     assert (bool(reasons), bool(run.refusal)) == (has_migrated, not has_migrated)
 
@@ -122,8 +123,8 @@ def test_the_balancer_excuses_a_guest_that_is_away_but_none_that_is_off():
     assert reasons(balanced) == {"off"}
 
 
-def test_a_recovery_may_fail_but_not_its_return():
-    module = Controller.module
+def test_a_failed_recovery_is_unfinished_and_only_a_failed_return_is_wrong():
+    module = User.module
 
     def reasons(failing_state):
         def fail(controller, name, **options):
@@ -132,10 +133,12 @@ def test_a_recovery_may_fail_but_not_its_return():
                 raise Failed("planted")
             return result
 
-        with mock.patch.object(Controller, "module", fail):
-            return journey().play("recovery")
+        with mock.patch.object(User, "module", fail):
+            outcome = journey().outcome("recovery")
+        return outcome.verdict, outcome.is_finished, outcome.why
 
-    assert (reasons(None), reasons("returned")) == ([], ["unfinished: planted"])
+    assert reasons(None) == ("refused", False, "planted")
+    assert reasons("returned") == ("WRONG", False, "unfinished: planted")
 
 
 def test_a_warning_only_excuses_the_limit_that_it_names(world):

@@ -1,15 +1,22 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The witness finds what earlier releases did wrong."""
+"""The checkout only differs from the last release as intended, and the witness finds what releases did wrong."""
 
+import subprocess
+import sys
 from fnmatch import fnmatchcase
 
 import pytest
 
-from tests.integration.witness.found import CASES, DRAWN
-from tests.integration.witness.releases import has_history, outcomes_in, witness
+from tests.integration.witness.found import CASES, CHANGED, DRAWN
+from tests.integration.witness.releases import LAST, has_history, witness
+from tests.integration.witness.runs import CALLS, CLUSTERS, is_compared, names_of
+from tools.area import CHECKOUT
+from tools.sample import sample, seed
 
 pytestmark = pytest.mark.long
+
+SAMPLED = {"call": 60, "migrate": 6, "drain": 5, "maintenance": 3, "upgrade": 2, "recovery": 3}
 
 
 @pytest.fixture(autouse=True)
@@ -26,13 +33,30 @@ def test_the_table_shows_the_faults_of_release_1_6():
 
 
 def test_drawn_clusters_show_the_faults_of_release_1_7():
-    for (seed, work), kind in DRAWN.items():
+    for (number, work), kind in DRAWN.items():
         if kind:
-            output = witness("1.7.0", "--drawn=1", "--login=root", f"--seed={seed}", f"--command={work}")
+            output = witness("1.7.0", "--drawn=1", "--login=root", f"--seed={number}", f"--command={work}")
             assert output.startswith("WRONG") and f"{kind}: " in output, output
 
 
 def test_the_logins_show_the_faults_of_release_1_8():
-    outcomes = outcomes_in(witness("1.8.0", "--logins", "9.1/token+*/drain"))
-    assert [outcome.verdict for outcome in outcomes.values()] == ["WRONG", "WRONG"]
-    assert "stays in maintenance mode" in outcomes["9.1/token+inventory/drain"].why
+    with_inventory, with_ssh, _count = witness("1.8.0", "--logins", "9.1/token+*/drain").splitlines()
+    assert with_inventory.startswith("WRONG") and "stays in maintenance mode" in with_inventory
+    assert with_ssh.startswith("WRONG")
+
+
+def test_the_comparison_shows_what_release_1_9_has_changed():
+    lines = witness("1.9.0", "--beside=1.8.0", "--runs", *(name for name, _text in CHANGED)).splitlines()
+    for name, text in CHANGED:
+        assert any(fnmatchcase(line, f"DIFFERS {name} beside 1.8.0: {text}") for line in lines), (name, lines)
+
+
+@pytest.mark.always
+@pytest.mark.parametrize(("work", "count"), SAMPLED.items())
+def test_each_difference_from_the_last_release_is_intended(work, count):
+    """A sample only has runs of the full comparison. Without a sample, the first tenth of these is played."""
+    names = [name for name in names_of(CLUSTERS, CALLS) if name.endswith(f"/{work}") and is_compared(name)]
+    chosen = sample(names, count) if seed() else names[: len(names) // 10]
+    command = [sys.executable, "-m", "tests.integration.witness", f"--beside={LAST}", "--runs", *chosen]
+    done = subprocess.run(command, cwd=CHECKOUT, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr

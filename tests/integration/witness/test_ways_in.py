@@ -4,7 +4,7 @@
 
 import pytest
 
-from tests.integration.witness.releases import REFUSED, RIGHT
+from tests.integration.witness.outcome import REFUSED, RIGHT
 from tests.integration.witness.ways_in import ROWS, play_row
 from tools.sample import sample
 

@@ -22,6 +22,13 @@ def live_vms(cluster):
     return found
 
 
+def partner_groups(cluster):
+    """Return the VMIDs of each group that HA keeps together. It leaves an ignored guest where it is."""
+    managed = {sid: resource.vmid for sid, resource in cluster.ha.resources().items() if resource.state != "ignored"}
+    ties = ({sid, *others} & managed.keys() for sid, others in cluster.ha.compiled().together.items())
+    return {frozenset(managed[sid] for sid in tie) for tie in ties if len(tie) > 1}
+
+
 def _tied_to(cluster, sid):
     """Return a resource with all that a chain of positive rules keeps together with it."""
     ties = [

@@ -11,7 +11,7 @@ from pve_lab.node_hosts import write
 from tests.helpers.harness import HUNG, running_lab
 from tests.helpers.ready import run
 from tests.integration.witness.logins import LOGINS
-from tests.integration.witness.releases import REFUSED, RIGHT, WRONG, Outcome
+from tests.integration.witness.outcome import REFUSED, RIGHT, WRONG, Outcome
 from tools.area import CHECKOUT, COLLECTIONS
 
 SOFTWARE = {"9.1": {"release": 9.1, "upgrade": 9.2}, "9.3": {"release": 9.3}}

@@ -87,7 +87,9 @@ class World:
         for vmid, entry in self.cluster.fs.vmlist.items():
             for disk in disks(self.cluster, vmid) if works(self.cluster, vmid) and str(vmid) not in busy else ():
                 mark = f"[{vmid} {disk.key} on {entry.node} at {self.lab.now:.0f} s]"
-                volume = self.cluster.storages.find(disk.volid, entry.node)
+                volume = self.cluster.storages.find(disk.volid, entry.node) if disk.storage else None
+                if volume is None:
+                    continue
                 volume.data += mark
                 volume.dirty += 2**20
                 self.marks[mark] = vmid

@@ -1,0 +1,127 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Lists what a user would find worse or different in a run, compared with the same run of a release."""
+
+import re
+from collections import Counter
+from dataclasses import dataclass
+from functools import cache
+from pathlib import Path
+
+import yaml
+
+from tests.integration.witness.outcome import Task
+from tests.integration.witness.releases import COMMITS, commit_of
+
+SLOWER, SLACK = 1.25, 60
+"""A command takes clearly more time if it needs this factor of the release's, and these seconds on top."""
+KINDS = ("fails", "off", "slower", "logins", "key", "migrations", "shutdowns", "places", "settings")
+
+
+@dataclass(frozen=True)
+class Difference:
+    """:ivar tasks: those of our run that it is about."""
+
+    kind: str
+    text: str
+    tasks: tuple = ()
+
+    def __str__(self):
+        return f"{self.kind}: {self.text}"
+
+
+def differences(ours, theirs):
+    """Yield the differences. Once only one of the two has failed, the rest of their runs cannot be compared."""
+    pairs = []
+    for mine, earlier in zip(ours.tasks, theirs.tasks, strict=False):
+        if bool(mine.error) != bool(earlier.error):
+            break
+        pairs.append((mine, earlier))
+    yield from _of_tasks(pairs)
+    parted = ours.tasks[len(pairs) : len(theirs.tasks)]
+    if parted and parted[0].error:
+        yield Difference("fails", parted[0].error, (parted[0],))
+    elif theirs.is_finished and not ours.is_finished:
+        yield Difference("fails", ours.why, tuple(ours.tasks))
+    elif not parted and ours.is_finished == theirs.is_finished:
+        yield from _of_cluster(ours, theirs)
+
+
+def _of_tasks(pairs):
+    for command in dict.fromkeys(mine.command for mine, _earlier in pairs):
+        mine, earlier = zip(*(pair for pair in pairs if pair[0].command == command), strict=True)
+        now, then = (sum(task.seconds for task in tasks) for tasks in (mine, earlier))
+        if now > then * SLOWER + SLACK:
+            yield Difference("slower", f"{command} takes {now} s, not {then} s", mine)
+        now, then = ([node for task in tasks for node in task.logins] for tasks in (mine, earlier))
+        if len(now) > len(then):
+            yield Difference("logins", f"{command} logs in to {now}, not {then}", mine)
+    for mine, earlier in pairs:
+        if off := sorted(set(mine.off) - set(earlier.off)):
+            yield Difference("off", f"{off} off after {mine.command}", (mine,))
+        for key in sorted(set(earlier.sure_keys) - set(mine.keys)):
+            parent = key.rpartition(".")[0]
+            # Each kind of failure has its own details.
+            is_comparable = mine.kinds == earlier.kinds or "failure." not in key
+            if is_comparable and not key.endswith("[]") and (not parent or parent in mine.keys):
+                yield Difference("key", f"the result of {mine.command} lacks {key}", (mine,))
+
+
+def _of_cluster(ours, theirs):
+    tasks = tuple(ours.tasks)
+    balanced = {vmid for run in (ours, theirs) for vmid, place in run.places.items() if place.startswith("anywhere")}
+    now, then = ([vmid for vmid in run.migrations if str(vmid) not in balanced] for run in (ours, theirs))
+    if len(now) > len(then):
+        yield Difference("migrations", f"of {now}, not {then}", tasks)
+    # Any guest that has stayed up before counts, even if another one is spared now.
+    if Counter(ours.shutdowns) - Counter(theirs.shutdowns):
+        yield Difference("shutdowns", f"of {sorted(ours.shutdowns)}, not {sorted(theirs.shutdowns)}", tasks)
+    for vmid, now in ours.places.items():
+        then = theirs.places[vmid]
+        if now.endswith("off") != then.endswith("off") or (now != then and vmid not in balanced):
+            yield Difference("places", f"{vmid} is on {now}, not {then}", tasks)
+    for name in theirs.settings | ours.settings:
+        now, then = (run.settings.get(name, "None") for run in (ours, theirs))
+        if now != then:
+            yield Difference("settings", f"{name} is {now}, not {then}", tasks)
+
+
+@cache
+def intended():
+    return yaml.safe_load(Path(__file__).with_name("intended.yml").read_text(encoding="utf-8"))
+
+
+def is_allowed_by(entry, difference, ours, theirs, release):
+    """Return whether an entry of ``intended.yml`` covers a difference. That file explains its keys."""
+    commits = [commit_of(name) for name in COMMITS]
+    if commit_of(release) not in commits[: list(COMMITS).index(entry["from"]) + 1]:
+        return False
+    return (
+        difference.kind in entry["kinds"]
+        and set(entry.get("traits", ())) <= set(ours.traits)
+        and bool(re.search(entry.get("shows", ""), difference.text))
+        and any(re.search(entry.get("along_with", ""), other.text) for other in differences(ours, theirs))
+        and bool(re.search(entry.get("release_was", ""), theirs.why))
+        and any(_fits(entry, task) for task in difference.tasks or [Task("")])
+    )
+
+
+def _fits(entry, task):
+    return (
+        task.command in entry["commands"]
+        and entry.get("options", {}).items() <= task.options.items()
+        and re.search(entry.get("says", ""), f"{task.error} {task.said}")
+    )
+
+
+def compare(ours, theirs, release):
+    """Return a line for each difference that is not intended, and the names of the entries that cover the others."""
+    if theirs is None:
+        return [f"{ours.name}: {release} has not played it"], set()
+    lines, used = [], set()
+    for difference in {str(found): found for found in differences(ours, theirs)}.values():
+        names = [name for name, entry in intended().items() if is_allowed_by(entry, difference, ours, theirs, release)]
+        used.update(names[:1])
+        if not names:
+            lines.append(f"{ours.name} beside {release}: {difference}")
+    return lines, used
