@@ -291,7 +291,7 @@ def _molecule() -> Iterator[Step]:
             f"molecule: {name}",
             (sys.executable, str(CHECKOUT / "tests/helpers/fast_start/beside.py"), "molecule", "test", "-s", name),
             environment=_in_tree() | QUICK,
-            beside={"rolling_upgrade": 120, "zfs_storage": 80, "migration_network": 70}.get(name, 40),
+            beside={"rolling_upgrade": 120, "site": 120, "zfs_storage": 80, "migration_network": 70}.get(name, 40),
         )
 
 

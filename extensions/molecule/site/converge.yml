@@ -1,0 +1,12 @@
+---
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+- name: Nodes of the lab
+  ansible.builtin.import_playbook: ../shared/nodes.yml
+
+- name: The example, with the addresses, the CA and the secret of the lab
+  ansible.builtin.import_playbook: ../../../docs/examples/site/site.yml
+  vars:
+    pve_api_host: "{{ hostvars.cluster.lab.hosts }}"
+    pve_ca_path: "{{ hostvars.cluster.lab.ca }}"
+    vault_pve_token_secret: "{{ lookup('ansible.builtin.file', (hostvars.cluster.lab_info | dirname) ~ '/mobility.secret') }}"
