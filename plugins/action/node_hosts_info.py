@@ -10,6 +10,8 @@ from typing import Any
 from ansible import context
 
 from ..module_utils.api.session import Session
+from ..module_utils.common.errors import MobilityError
+from ..module_utils.common.ignoring import ignoring
 from ..module_utils.common.propstring import natural_sort_key
 from ..module_utils.common.spelling import match_ignoring_case
 from ..plugin_utils.inventory_action import InventoryAction
@@ -30,7 +32,8 @@ class ActionModule(InventoryAction):
         with self._environment():
             options = self.options()
             if options["named"] is not None and (options["named"] != [AUTO] or not self._vars["groups"]["all"]):
-                return {"changed": False, "usable": _named_hosts(options["named"], options["nodes"])}
+                named = _named_hosts(options["named"], options["nodes"])
+                return {"changed": False, "usable": named, "offline": self._offline_among(named, options)}
             session = Session(self.api_connection(options))
             rows = sorted(
                 session.get("/nodes"), key=lambda row: (row["status"] != "online", natural_sort_key(row["node"]))
@@ -43,11 +46,26 @@ class ActionModule(InventoryAction):
                 offline = {row["node"] for row in rows if row["status"] != "online"}
                 asked = sorted(nodes, key=natural_sort_key) if options["nodes"] is None else options["nodes"]
                 hosts, problems = self._shell.usable(session, asked, offline)
-                return {"changed": False, "usable": hosts, "warnings": problems} | self._limit(session, nodes)
+                found = {"usable": hosts, "offline": self._of_offline_nodes(session, hosts, rows), "warnings": problems}
+                return {"changed": False, **found} | self._limit(session, nodes)
             given = options["given"]
             wanted = [name for name in options["nodes"] or nodes if name not in given]
-            found = {name: self._shell.name(session, match_ignoring_case(name, nodes)) for name in wanted}
-            return {"changed": False, "hosts": found | given} | self._limit(session, wanted)
+            by_node = {name: self._shell.name(session, match_ignoring_case(name, nodes)) for name in wanted}
+            return {"changed": False, "hosts": by_node | given} | self._limit(session, wanted)
+
+    def _offline_among(self, hosts: list[str], options: dict[str, Any]) -> list[str]:
+        """Return the hosts whose node is offline. The next task that needs the API says what is wrong with it."""
+        if not hosts:
+            return []
+        with ignoring(MobilityError):
+            session = Session(self.api_connection(options))
+            return self._of_offline_nodes(session, hosts, session.get("/nodes"))
+        return []
+
+    def _of_offline_nodes(self, session: Session, hosts: list[str], rows: list[dict[str, Any]]) -> list[str]:
+        offline = [row["node"] for row in rows if row["status"] != "online"]
+        of_offline = {*self._shell.hosts_of(session, offline), *_named_hosts(hosts, offline)}
+        return [host for host in hosts if host in of_offline]
 
     def _limit(self, session: Session, nodes: list[str]) -> dict[str, Any]:
         """Return the part of the result that says what ``--limit`` means for the nodes."""

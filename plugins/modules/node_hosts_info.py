@@ -75,6 +75,13 @@ usable:
   elements: str
   sample: [pve1.example.org]
   version_added: 1.3.0
+offline:
+  description: Those of RV(usable) whose node is offline.
+  returned: success, with O(named)
+  type: list
+  elements: str
+  sample: [pve1.example.org]
+  version_added: 1.10.0
 outside_limit:
   description: The host of each node that C(--limit) leaves out. Empty if the play is not for nodes.
   returned: success, unless O(any_except) is set or O(named) names hosts

@@ -111,6 +111,13 @@ findings:
   type: list
   elements: dict
   sample: [{"id": "storage-drift", "severity": "warn", "storage": "tank", "evidence": {"key": "nodes"}}]
+offline:
+  description: The nodes that are off or did not answer, and so were not checked.
+  returned: success
+  type: list
+  elements: str
+  sample: [pve2]
+  version_added: 1.10.0
 repairs:
   description: Options for M(pve.mobility.zfs_storage), one set for each storage that can be repaired.
   returned: success

@@ -93,6 +93,10 @@ class InventoryShell:
             )
         return hosts, problems
 
+    def hosts_of(self, session: Session, nodes: Iterable[str]) -> list[str]:
+        """Return the hosts that have the name or the address of one of the nodes. None of them is tried."""
+        return [host for node in nodes for host in self._fitting(session, node)]
+
     def any_name(self, session: Session, nodes: Sequence[str], others: Collection[str]) -> str:
         """Return a host that answers as one of the nodes, but not as one of ``others``."""
         avoided = {host for node in others for host in self._fitting(session, node)}

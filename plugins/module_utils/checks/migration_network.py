@@ -84,6 +84,7 @@ class NodeNetwork:
     why: str = ""
     hidden: bool = False
     evidence: NetworkEvidence = field(default_factory=NetworkEvidence)
+    is_offline: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,10 +115,11 @@ class CheckedNetwork:
     unplaced: tuple[str, ...] = ()
 
 
-def check_network_on_nodes(network: str, nodes: Iterable[NodeNetwork]) -> CheckedNetwork:
+def check_network_on_nodes(network: str, nodes: Iterable[NodeNetwork], *, is_in_use: bool = False) -> CheckedNetwork:
     """Check that each node has exactly one address in a network, apart from corosync, with one MTU.
 
     :param network: a CIDR without host bits.
+    :param is_in_use: whether the network is set already. A node that is offline is then only a warning.
     """
     wanted = ipaddress.ip_network(network, strict=False)
     places: list[NetworkPlace] = []
@@ -125,7 +127,8 @@ def check_network_on_nodes(network: str, nodes: Iterable[NodeNetwork]) -> Checke
     unplaced: list[str] = []
     for node in sorted(nodes, key=lambda item: natural_sort_key(item.node)):
         if node.interfaces is None:
-            findings.append(_unread_node_finding(node, network))
+            unread = _unread_node_finding(node, network)
+            findings.append(replace(unread, severity=Severity.WARN) if is_in_use and node.is_offline else unread)
             continue
         found = _active_addresses(network, node)
         if problem := _address_problem(network, node):

@@ -27,3 +27,8 @@
   ansible.builtin.include_tasks: ../../../playbooks/tasks/share_results.yml
   vars: {pve_role: migration_network}
   when: not migration_network_chosen.alone | default(true)
+
+- name: Refuse a start in the middle of the role
+  ansible.builtin.fail:
+    msg: "Start the role at its first task, with --start-at-task 'pve.mobility.migration_network : Choose the host that works for the cluster'."
+  when: migration_network_chosen is undefined

@@ -11,6 +11,10 @@
     - name: Read the nodes, and compare them with the standard
       ansible.builtin.include_tasks: compare.yml
 
+    - name: If a node is off, make sure that the changes can do without it
+      ansible.builtin.include_tasks: without_node.yml
+      when: zfs_storage_found.offline | default([]) != []
+
     - name: Create missing datasets, with zfs_storage_create_datasets
       ansible.builtin.include_tasks: create.yml
       loop: "{{ zfs_storage_found.commands }}"
@@ -37,3 +41,8 @@
   ansible.builtin.include_tasks: ../../../playbooks/tasks/share_results.yml
   vars: {pve_role: zfs_storage}
   when: not zfs_storage_chosen.alone | default(true)
+
+- name: Refuse a start in the middle of the role
+  ansible.builtin.fail:
+    msg: "Start the role at its first task, with --start-at-task 'pve.mobility.zfs_storage : Choose the host that works for the cluster'."
+  when: zfs_storage_chosen is undefined

@@ -42,10 +42,3 @@
     quiet: true
   vars:
     zfs_storage_bad: "{{ zfs_storage_findings | pve.mobility.failing_standard(**zfs_storage_criteria) }}"
-    zfs_storage_criteria:
-      fail_on: "{{ zfs_storage_fail_on }}"
-      accept: "{{ zfs_storage_accept_list }}"
-      outside_limit: "{{ zfs_storage_outside | list }}"
-      check_mode: "{{ zfs_storage_check_mode }}"
-      repair: "{{ zfs_storage_repair | bool }}"
-      move_disks: "{{ zfs_storage_move_disks | bool }}"

@@ -8,7 +8,8 @@ zfs_storage_findings: "{{ zfs_storage_result.findings + (zfs_storage_result.unli
 
 # The nodes that --limit leaves out, with their hosts, and the hosts that the role may use.
 zfs_storage_outside: "{{ zfs_storage_inventory.outside_limit | default({}) }}"
-zfs_storage_usable: "{{ zfs_storage_inventory.usable | default([]) | reject('in', zfs_storage_outside.values()) }}"
+zfs_storage_online: "{{ zfs_storage_inventory.usable | default([]) | reject('in', zfs_storage_inventory.offline | default([])) }}"
+zfs_storage_usable: "{{ zfs_storage_online | reject('in', zfs_storage_outside.values()) }}"
 zfs_storage_facts: "{{ dict(zfs_storage_identities.results | map(attribute='node') | zip(zfs_storage_shell.results)) }}"
 
 # On the command line, a list is text with commas.
@@ -18,3 +19,12 @@ zfs_storage_accepted: "{{ zfs_storage_accept_list + (['dataset-missing'] if zfs_
 
 # ansible_check_mode only knows --check, not the keyword check_mode.
 zfs_storage_check_mode: "{{ zfs_storage_chosen.check_mode | default(ansible_check_mode) }}"
+
+# What decides whether a finding fails the role.
+zfs_storage_criteria:
+  fail_on: "{{ zfs_storage_fail_on }}"
+  accept: "{{ zfs_storage_accept_list }}"
+  outside_limit: "{{ zfs_storage_outside | list }}"
+  check_mode: "{{ zfs_storage_check_mode }}"
+  repair: "{{ zfs_storage_repair | bool }}"
+  move_disks: "{{ zfs_storage_move_disks | bool }}"

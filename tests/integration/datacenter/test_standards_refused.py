@@ -17,8 +17,10 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
     MobilityError,
     NoQuorum,
     PermissionDenied,
+    Unsupported,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.execution.datacenter import cluster_options as options
+from ansible_collections.pve.mobility.plugins.module_utils.execution.datacenter import network_info
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import zfs_standard, zfs_storage
 from tests.helpers.client import Lab
 from tests.helpers.inprocess import LabSession, reading
@@ -176,3 +178,22 @@ def test_disks_that_nobody_could_list_are_not_taken_for_none(lab: Lab) -> None:
     unread = audit(lab, **standard)
     assert unread["plan"]["moves"] == []
     assert [(item["id"], item["node"]) for item in unread["findings"]] == [("standard-unproven", "pve2")]
+
+
+def test_a_network_in_use_only_warns_of_a_node_that_is_off() -> None:
+    lab = Lab.from_dict(CLUSTER | {"datacenter": {"migration": {"network": "10.0.0.0/24"}}})
+    power_off(lab, "pve3")
+    for network, severity in (("10.0.0.0/24", "warn"), ("10.0.0.0/25", "block")):
+        with reading(session := LabSession(lab)):
+            findings = network_info.run(session, [network], recent=0)["findings"]
+        assert [row["severity"] for row in findings if row["id"] == "network-unproven"] == [severity]
+
+
+def test_the_advice_on_8_4_can_be_followed() -> None:
+    lab = Lab.from_dict({"node_defaults": {"release": "8.4"}, "nodes": ["pve1", "pve2"]})
+    lab.advance(15.0)
+    change = datacenter(migration={"type": "secure", "network": "10.0.0.0/24"})
+    refused(lab, change, Unsupported, "Upgrade the cluster to 9.0 first, or make the change in the web interface")
+    lab.put("/cluster/options", {"migration": "secure,network=10.0.0.0/24"})
+    with reading(session := LabSession(lab)):
+        assert not change(session, False)["changed"]

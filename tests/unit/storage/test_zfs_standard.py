@@ -11,6 +11,7 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Invalid
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.zfs_standard import parse_standards
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.unknown import Cause
 from ansible_collections.pve.mobility.plugins.module_utils.model.storage.storages import Storage
 from ansible_collections.pve.mobility.plugins.module_utils.planning.storage.zfs_standard import (
     Audit,
@@ -120,6 +121,25 @@ def test_a_repair_never_takes_a_storage_from_a_node() -> None:
         nodes = (*nodes[:2], on("pve3", enabled, dataset=None, why="it is offline"))
         limited = audit_zfs_storages([standard(row(nodes="pve1,pve3"), *nodes)], [], [])
         assert limited.repairs[0]["nodes"] == ["pve1", "pve2", "pve3"]
+
+
+@pytest.mark.parametrize(
+    ("found", "cause", "severity"),
+    [
+        (row(), Cause.SILENT, "warn"),
+        (row(nodes="pve1,pve3"), Cause.SILENT, "warn"),
+        (row(nodes="pve1,pve2"), Cause.SILENT, "block"),
+        (row(disable=1), Cause.SILENT, "block"),
+        (None, Cause.SILENT, "block"),
+        (row(), Cause.DENIED, "block"),
+    ],
+)
+def test_a_node_that_is_off_only_blocks_if_it_would_gain_the_storage(found: Any, cause: Cause, severity: str) -> None:
+    off = on("pve3", False, dataset=None, health=None, why="it is offline", cause=cause)
+    result = audit_zfs_storages([standard(found, on("pve1"), on("pve2"), off)], [], [])
+    assert ids(result)[0] == ("dataset-unproven", severity, "pve3")
+    if severity == "warn":
+        assert all(repair["nodes"] == [] for repair in result.repairs), "the repair reaches the standard"
 
 
 def test_a_storage_that_is_not_there_is_defined_where_its_dataset_is() -> None:

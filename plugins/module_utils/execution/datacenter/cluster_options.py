@@ -30,10 +30,18 @@ from ..guest.kept_data import guests_with_kept_data
 from ..rights import read_rights, require_privileges
 from ..snapshot.networks import Care
 from .network_info import node_networks, with_address_evidence
-from .newest_node import UNPROVEN, NewestHost, newest_host, refuse_if_keys_would_be_lost, refuse_without_quorum
+from .newest_node import (
+    UNPROVEN,
+    NewestHost,
+    advice_to_reach,
+    newest_host,
+    refuse_if_keys_would_be_lost,
+    refuse_without_quorum,
+)
 
 FORGOTTEN = "options-forgotten"
 """The ID of the finding that older nodes will drop what is written."""
+OLDEST_WRITER = (9, 0)
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,12 +74,6 @@ def run(session: Session, request: OptionsRequest, check: bool = False) -> dict[
     :raises MobilityError: datacenter.cfg cannot be changed as wanted, or must not be.
     """
     host = newest_host(session)
-    if host.release < (9, 0):
-        raise Unsupported(
-            f"cluster_options needs Proxmox VE 9.0 or newer, and {host.session.host} runs"
-            f" {format_version(host.release)}. Add a newer node to api_host.",
-            release=format_version(host.release),
-        )
     answer = datacenter_options(host.session)
     change = datacenter.plan_datacenter_change(answer, request.wish)
     wish, warnings = _sparing_kept_data(host.session, request.wish, change)
@@ -151,12 +153,19 @@ def _old_node_findings(wanted: WantedOptions, versions: Mapping[str, Version]) -
 
 
 def _refuse_what_is_too_new(host: NewestHost, wanted: WantedOptions) -> None:
-    """Refuse a setting that the newest API host does not support yet."""
+    """Refuse a change that the newest API host cannot make yet."""
     release, what = wanted.needs()
     if host.version < release:
         raise Unsupported(
             f"{what} needs Proxmox VE {format_version(release)}, and the newest API host, {host.session.host}, runs"
-            f" {format_version(host.version)}. Add a newer node to api_host, or omit the option.",
+            f" {format_version(host.version)}. {advice_to_reach(host, release)}, or omit the option.",
+            release=format_version(host.release),
+        )
+    if host.release < OLDEST_WRITER:
+        raise Unsupported(
+            f"A change of datacenter.cfg needs Proxmox VE 9.0 or newer, and {host.session.host} runs"
+            f" {format_version(host.release)}. {advice_to_reach(host, OLDEST_WRITER)}, or make the change in the web"
+            " interface, under Datacenter > Options.",
             release=format_version(host.release),
         )
 

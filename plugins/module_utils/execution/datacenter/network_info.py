@@ -62,7 +62,7 @@ def run(
     options = parse_cluster_options(answer)
     wanted = sorted(set(networks)) or options.networks
     nodes = with_address_evidence(session, node_networks(session), wanted, Care.ASK_SHELL) if wanted else ()
-    proofs = [check_network_on_nodes(network, nodes) for network in wanted]
+    proofs = [check_network_on_nodes(network, nodes, is_in_use=network in options.networks) for network in wanted]
     moves = _read_recent_moves(session, recent) if recent else ()
     links = list(dict.fromkeys(link_of(place, speeds or {}) for proof in proofs for place in proof.places))
     findings = [item for proof in proofs for item in proof.findings]
@@ -183,6 +183,7 @@ def node_networks(session: Session) -> tuple[NodeNetwork, ...]:
             links=corosync_links(rows.get(name, {}), addresses[name]),
             why=unknown.get(name, "it did not answer" if name in online else "it is offline"),
             hidden=hidden,
+            is_offline=name not in online,
             evidence=parse_pending_network(found.get(name) or ()),
         )
         for name in sorted(addresses, key=natural_sort_key)

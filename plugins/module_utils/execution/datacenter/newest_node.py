@@ -105,6 +105,14 @@ def _node_versions(session: Session) -> dict[str, Version]:
     return found
 
 
+def advice_to_reach(host: NewestHost, needed: Version) -> str:
+    """Return how to get an API host with at least that version, as the beginning of a sentence."""
+    newer = [name for name, version in _node_versions(host.session).items() if version >= needed]
+    if newer:
+        return f"Add {min(newer, key=natural_sort_key)} to api_host"
+    return f"No online node runs that release. Upgrade the cluster to {format_version(needed)} first"
+
+
 def refuse_if_keys_would_be_lost(
     writer: NewestHost, file: CommonFile, accept: Container[str] | None = None
 ) -> dict[str, Version]:

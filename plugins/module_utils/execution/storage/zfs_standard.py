@@ -154,7 +154,11 @@ def run(
     uses = ["zfs_storage_info.datasets"]
     if recent:
         uses.append("zfs_storage_info.recent")
-    return _result(found, standards, strays) | {"commands": commands, "unread": describe_hidden_parts(rights, *uses)}
+    return _result(found, standards, strays) | {
+        "commands": commands,
+        "offline": sorted(reader.dead, key=natural_sort_key),
+        "unread": describe_hidden_parts(rights, *uses),
+    }
 
 
 def create_command(dataset: str, properties: Mapping[str, Any]) -> list[str]:

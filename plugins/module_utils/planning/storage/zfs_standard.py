@@ -16,6 +16,7 @@ from ...common.codec import serialize
 from ...common.propstring import natural_sort_key, parse_list
 from ...common.quantity import format_count, join_with_and
 from ...model.cluster.resources import Guest
+from ...model.cluster.unknown import Cause
 from ...model.storage.storages import DISK_CONTENT, DISKS, Storage, accepted_disk_content
 from ...model.storage.zfs_storage import (
     CONTENT,
@@ -25,7 +26,7 @@ from ...model.storage.zfs_storage import (
     plan_storage_change,
     storage_preference_key,
 )
-from .zfs_storage import StorageOnNode, check_node
+from .zfs_storage import StorageOnNode, check_node, nodes_of
 
 UNSET = "not set"
 _BY_THE_ROLE = "the role zfs_storage does that with zfs_storage_move_disks: true"
@@ -53,6 +54,20 @@ class Standard:
     def here(self) -> list[StorageOnNode]:
         """The state on each node that should have the storage."""
         return [item for item in self.nodes if not self.wanted.nodes or item.node in self.wanted.nodes]
+
+    @property
+    def skipped(self) -> list[StorageOnNode]:
+        """Those of them that are off, and already have the storage in its definition. No repair needs their dataset."""
+        silent = [item for item in self.here if item.dataset is None and item.cause is Cause.SILENT]
+        values = None if self.row is None else {key: str(value) for key, value in self.row.items()}
+        defined = nodes_of(values, (item.node for item in silent))
+        return [item for item in silent if item.node in defined or self.wanted.disable]
+
+    @property
+    def lacking(self) -> list[str]:
+        """The nodes that cannot get the storage now, because they lack the dataset, or may lack it."""
+        skipped = self.skipped
+        return [item.node for item in self.here if not item.dataset and item not in skipped]
 
     @property
     def working(self) -> list[StorageOnNode]:
@@ -167,7 +182,17 @@ def _with_content(standard: Standard) -> Standard:
 def _check_nodes(standard: Standard, capacity: int) -> Iterator[Finding]:
     """Check the pool and the dataset on each node of the standard."""
     storage, pool = standard.wanted.id, standard.dataset.partition("/")[0]
+    skipped = standard.skipped
     for item in standard.here:
+        if item in skipped:
+            yield warn(
+                "dataset-unproven",
+                f"{storage} was not checked on {item.node} ({item.why})",
+                f"run this again when {item.node} is back",
+                node=item.node,
+                pool=standard.dataset,
+            )
+            continue
         yield from check_node(item, standard.dataset, "pool-missing", Severity.BLOCK)
         if item.capacity is not None and item.capacity >= capacity:
             yield warn(
@@ -213,14 +238,13 @@ def _check_definition(result: Audit, standard: Standard) -> Iterator[Finding]:
             wanted=fixed.wanted,
         )
         return
-    missing = [item for item in standard.here if not item.dataset]
     result.create += [
         {"node": item.node, "dataset": standard.dataset, "storage": want.id}
-        for item in missing
+        for item in standard.here
         if item.dataset is False and item.health is not None
     ]
     if change.changed:
-        yield from _report_drift(change, [item.node for item in missing])
+        yield from _report_drift(change, standard.lacking)
         if options := _repair_options(standard, change):
             result.repairs.append(options)
 
@@ -270,7 +294,7 @@ def _repair_options(standard: Standard, change: StorageChange) -> dict[str, Any]
     options = {"storage": given.pop("id"), **given}
     if "disable" not in {*change.put, *change.delete}:
         options.pop("disable", None)
-    if len(good) == len(standard.here):
+    if not standard.lacking:
         return options
     # A storage that is enabled again would be inactive on the nodes without the dataset.
     if (change.creates and not good) or "disable" in change.delete:
