@@ -7,13 +7,20 @@ from __future__ import annotations
 
 from typing import Any
 
-from ..module_utils.common.errors import Invalid
+from ..module_utils.api.session import Session
+from ..module_utils.common.errors import Invalid, MobilityError
+from ..module_utils.common.ignoring import ignoring
 from ..module_utils.common.quantity import format_count
+from ..module_utils.common.spelling import match_ignoring_case
 from ..module_utils.execution.drain.maintenance_mode import migrated_guests, with_moves_of_ha
 from ..module_utils.inputs.files import absolute_path
 from ..plugin_utils.actions import ApiAction
+from ..plugin_utils.play_nodes import hook_hosts, read_play_nodes
 from ..plugin_utils.reports import page
+from ..plugin_utils.role_entries import entries_of_call, hosts_with_same_leader
 from ..plugin_utils.task_files import find_hook
+
+ROLE = "drain_node"
 
 
 class ActionModule(ApiAction):
@@ -24,10 +31,24 @@ class ActionModule(ApiAction):
             return self._total()
         if self._task.args.get("step") != "load":
             return super().act()
-        paths = {name: find_hook(self, "drain_node", name) for name in self.options()["files"] if name}
+        options = self.options()
+        paths = {name: find_hook(self, ROLE, name) for name in options["files"] if name}
         if report := self._templar.template(self._vars.get("drain_node_report", "")):
             page.ready(str(absolute_path(str(report))))
-        return {"changed": False, "paths": paths}
+        return {"changed": False, "paths": paths, "host": self._hook_host(options)}
+
+    def _hook_host(self, options: dict[str, Any]) -> str:
+        """Return the host to which the hooks are delegated; empty if they run on the host of the task."""
+        if len(hosts_with_same_leader(self, ROLE)) < 2:
+            return ""
+        # The drain itself reports what is wrong with the API.
+        with self._environment(), ignoring(MobilityError):
+            session = Session(self.api_connection(options))
+            found = {row["node"]: self._shell.name(session, row["node"]) for row in session.get("/nodes")}
+            hosts = hook_hosts(self, ROLE, read_play_nodes(self, session, found, entries_of_call(self, ROLE)), found)
+            host = hosts.get(match_ignoring_case(options["node"], list(hosts)), "")
+            return host if host in self._vars["groups"]["all"] else ""
+        return ""
 
     def _total(self) -> dict[str, Any]:
         """Print how many guests the drain and HA have migrated, and write the drain's report again with all of them."""

@@ -15,15 +15,18 @@ from ..module_utils.api.errors import Blocked
 from ..module_utils.argument_spec import CONNECTION_SPEC
 from ..module_utils.common.errors import Invalid
 from ..module_utils.common.ignoring import ignoring
+from ..module_utils.execution.move.policy import POLICY
 from ..plugin_utils.action import ROLES
 from ..plugin_utils.extra_vars import role_variables
+from ..plugin_utils.ignored_variables import ignored_variable_warnings, renamed_options
 from ..plugin_utils.inventory_action import InventoryAction
-from ..plugin_utils.role_entries import RoleEntry, is_in_lockstep, note_entry, read_entry
+from ..plugin_utils.play_keywords import is_in_lockstep, is_run_once, skips_cleanup
+from ..plugin_utils.role_entries import RoleEntry, note_entry, read_entry
 from ..plugin_utils.run_marks import claim, read_mark
 
 _SPEC = {
     "role": {"type": "str", "required": True},
-    "step": {"type": "str", "required": True, "choices": ["choose", "finish", "follow"]},
+    "step": {"type": "str", "required": True, "choices": ["check", "choose", "finish", "follow"]},
 }
 
 
@@ -39,6 +42,10 @@ class ActionModule(InventoryAction):
         if checked.error_messages:
             raise Invalid(checked.error_messages[0])
         role, step = own["role"], own["step"]
+        if step in ("check", "choose"):
+            self._warn_of_ignored_variables(role)
+        if step == "check":
+            return {"changed": False}
         try:
             if step == "choose":
                 return self._choose(role)
@@ -56,6 +63,17 @@ class ActionModule(InventoryAction):
     def _host(self) -> str:
         return str(self._vars["inventory_hostname"])
 
+    def _warn_of_ignored_variables(self, role: str) -> None:
+        # The collection's playbooks put the options of the policy together themselves.
+        policy: Any = POLICY
+        if self.playbook.parent != ROLES.with_name("playbooks"):
+            # The work itself reports a variable that is not defined.
+            with ignoring(AnsibleError):
+                policy = self._templar.template(self._vars.get(f"{role}_policy"))
+        known = role_variables(ROLES)[role]
+        for warning in ignored_variable_warnings(role, known, renamed_options(role), self._vars, policy):
+            self.warn(warning)
+
     def _choose(self, role: str) -> dict[str, Any]:
         call, leader, cluster = self._task._uuid, self._host, ""
         is_alone = self._vars["ansible_play_batch"] == [self._host]
@@ -70,6 +88,7 @@ class ActionModule(InventoryAction):
             "leader": leader,
             "call": call,
             "alone": is_alone,
+            "defers_failure": not is_alone and skips_cleanup(self),
             "check_mode": bool(self._task.check_mode),
         }
 
@@ -86,7 +105,8 @@ class ActionModule(InventoryAction):
 
     def _results_of_leader(self, role: str, leader: str) -> dict[str, Any]:
         """Return what the role has registered on the host that has done its work."""
-        if leader == self._host:
+        # run_once hands all results to the other hosts, unless the work had to do without it.
+        if leader == self._host and not (is_run_once(self) and skips_cleanup(self)):
             return {}
         # hostvars would also have the user's inventory variables whose names begin like those of the role.
         known = self._task.get_variable_manager()._nonpersistent_fact_cache.get(leader, {})

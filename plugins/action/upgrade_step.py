@@ -8,11 +8,13 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
+from dataclasses import replace
 from functools import partial
 from types import ModuleType
 from typing import Any
 
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
+from ansible.utils.display import Display
 from ansible.utils.vars import load_extra_vars
 
 from ..module_utils.api.errors import Blocked
@@ -26,6 +28,7 @@ from ..module_utils.execution.move.policy import POLICY, WHOLE
 from ..module_utils.execution.upgrade.request import NEWEST, from_variables
 from ..module_utils.execution.upgrade.run import UpgradeTask, progress_of
 from ..module_utils.execution.upgrade.steps import run_step
+from ..module_utils.planning.upgrade.node_choice import NodeChoice, choose_nodes
 from ..module_utils.planning.upgrade.play_batch import PlayBatch
 from ..module_utils.surface import Call, Work
 from ..module_utils.work.owner import playbook_owner
@@ -33,9 +36,10 @@ from ..plugin_utils.action import ROLES
 from ..plugin_utils.commands import homing_command
 from ..plugin_utils.inventory_action import InventoryAction
 from ..plugin_utils.node_host import host_of
-from ..plugin_utils.play_nodes import PlayNodes, read_play_nodes
+from ..plugin_utils.play_keywords import is_in_lockstep
+from ..plugin_utils.play_nodes import PlayNodes, hook_hosts, read_play_nodes
 from ..plugin_utils.reports import page
-from ..plugin_utils.role_entries import RoleEntry, entries_of_call, is_in_lockstep
+from ..plugin_utils.role_entries import RoleEntry, entries_of_call
 from ..plugin_utils.run_marks import read_note, write_note
 from ..plugin_utils.task_files import find_hook
 from ..plugin_utils.upgrade_output import UpgradeTerminal
@@ -64,7 +68,14 @@ class ActionModule(InventoryAction):
         if result.get("failed"):
             with self._series() as series:
                 series.has_failed = True
+            if self._registered("chosen").get("defers_failure"):
+                write_note(self._failure_key, {"host": self._vars["inventory_hostname"]})
         return result
+
+    @property
+    def _failure_key(self) -> str:
+        """The note that tells other clusters of a failure which will end the play."""
+        return f"failure {os.getppid()} {self._registered('chosen').get('call')}"
 
     def act(self) -> dict[str, Any]:
         # Each host takes the last step, which needs no login.
@@ -98,17 +109,21 @@ class ActionModule(InventoryAction):
         entries = entries_of_call(self, ROLE)
         # Out of lockstep, the other hosts may yet enter.
         entered = entries if is_in_lockstep(self) else self._vars["ansible_play_batch"]
-        play = read_play_nodes(self, call.session, self._registered("inventory").get("hosts", {}), entered)
+        main_hosts = self._registered("inventory").get("hosts", {})
+        play = read_play_nodes(self, call.session, main_hosts, entered)
         self._require_one_leader(entries, play)
         inside = {host: node for host, node in play.of_batch.items() if host in entries}
         files = self._hook_files(variables)
         variables = variables | files
         found: dict[str, Any] = {"changed": False, "play_nodes": inside, "files": files}
+        found["hook_hosts"] = hook_hosts(self, ROLE, play, main_hosts)
+        choice = choose_nodes(replace(play.shape, names_nodes=bool(variables["nodes"])))
         with self._series() as series:
             series.has_failed = False
-            if variables["nodes"] or variables["state"] == "abandoned":
+            if choice is NodeChoice.NAMED or variables["state"] == "abandoned":
                 return found | self._step(call, variables)
-            if not play.is_partial:
+            self._warn_of_choice(choice, play)
+            if choice in (NodeChoice.CLUSTER, NodeChoice.CLUSTER_BY_CONDITION):
                 if len(set(inside.values())) == 1:
                     found["stands_for_cluster"] = next(iter(inside.values()))
                 return found | self._step(call, variables)
@@ -121,6 +136,23 @@ class ActionModule(InventoryAction):
             result = self._step(call, confined_to(batch, variables))
             series.began = series.began or result["began"]
             return found | result | {"began": series.began}
+
+    def _warn_of_choice(self, choice: NodeChoice, play: PlayNodes) -> None:
+        """Warn if one host has entered the role, and it is not certain what the user has meant by that."""
+        host = self._vars["inventory_hostname"]
+        if choice is NodeChoice.CLUSTER_BY_CONDITION:
+            Display().deprecated(
+                f"The condition on inventory_hostname only lets {host} enter the role {ROLE}, which upgrades the whole"
+                f" cluster. Use run_once: true for that, or choose the nodes with {PREFIX}nodes.",
+                version="2.0.0",
+                collection_name="pve.mobility",
+            )
+        elif choice is NodeChoice.LAST_NODE:
+            self.warn(
+                f"Only {format_short_list(sorted(play.shape.entered))} has entered the role {ROLE}, which leaves out"
+                f" {format_short_list(play.left_out, 32)}. To upgrade the whole cluster, use run_once: true instead of"
+                f" a condition, or choose the nodes with {PREFIX}nodes."
+            )
 
     def _require_one_leader(self, entries: Mapping[str, RoleEntry], play: PlayNodes) -> None:
         """Refuse a play in which hosts do not take turns.
@@ -163,6 +195,9 @@ class ActionModule(InventoryAction):
                 if series.has_failed:
                     call.session.written.mention_none = False
                     raise Blocked("An earlier task of the role has failed. Fix the cause, and run the play again.")
+        if step == "begin_round" and (failure := read_note(self._failure_key)):
+            call.session.written.mention_none = False
+            raise Blocked(f"The role has failed on {failure['host']}, which ends the play. Fix that, and run it again.")
 
     def _go_on(self, call: Call, variables: dict[str, Any]) -> dict[str, Any]:
         """Take a later step. If it is for other hosts of the batch, those report the change in the end."""

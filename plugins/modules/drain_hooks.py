@@ -117,6 +117,12 @@ paths:
   type: dict
   sample: {silence.yml: /srv/ansible/tasks/silence.yml}
   version_added: 1.9.0
+host:
+  description: The host to which the hooks are delegated. Empty unless several nodes have entered the role.
+  returned: success, with O(step=load)
+  type: str
+  sample: pve2
+  version_added: 1.10.0
 failure:
   description: Details. C(kind) is one of R(these errors, ansible_collections.pve.mobility.docsite.errors).
   returned: failure

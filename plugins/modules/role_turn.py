@@ -27,11 +27,12 @@ options:
     required: true
   step:
     description:
-      - V(choose) finds the host that does the work.
+      - V(check) warns of variables that the role would ignore.
+      - V(choose) does that too, and finds the host that does the work.
       - V(finish) notes that the work of this host has succeeded, and returns the results of the chosen host.
       - V(follow) returns them too, but fails if that host has failed.
     type: str
-    choices: [choose, finish, follow]
+    choices: [check, choose, finish, follow]
     required: true
 attributes:
   diff_mode:
@@ -75,6 +76,12 @@ alone:
   type: bool
   sample: false
   version_added: 1.9.0
+defers_failure:
+  description: Whether the keywords of the play would end it at a failure, before the role has cleaned up.
+  returned: success, with O(step=choose)
+  type: bool
+  sample: false
+  version_added: 1.10.0
 check_mode:
   description: Whether the role runs in check mode, by C(--check) or by the keyword.
   returned: success, with O(step=choose)

@@ -12,10 +12,12 @@ from ansible import context
 from ansible.constants import LOCALHOST
 
 from ..module_utils.api.session import Session
+from ..module_utils.planning.upgrade.node_choice import PlayShape
 from .action import ROLES
 from .inventory_action import InventoryAction
 from .play_hosts import matching
-from .role_entries import is_run_once
+from .play_keywords import has_host_condition, is_run_once
+from .role_entries import hosts_with_same_leader
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -27,7 +29,7 @@ class PlayNodes:
     :ivar others: the nodes of the batches after it that have not failed.
     :ivar left_out: the nodes of the cluster that neither this batch nor another one has.
     :ivar outside_limit: the host of each node that ``--limit`` leaves out.
-    :ivar is_partial: whether the role keeps to ``of_batch``. Otherwise its hosts stand for the whole cluster.
+    :ivar shape: what decides whether an upgrade keeps to ``of_batch``.
     :ivar has_other_batches: whether the play also runs for nodes that are not in this batch.
     """
 
@@ -36,7 +38,7 @@ class PlayNodes:
     others: tuple[str, ...] = ()
     left_out: tuple[str, ...] = ()
     outside_limit: Mapping[str, str] = field(default_factory=dict)
-    is_partial: bool = False
+    shape: PlayShape = field(default_factory=PlayShape)
     has_other_batches: bool = False
 
 
@@ -63,7 +65,8 @@ def read_play_nodes(
         return PlayNodes()
     shell = action._shell
     by_node = {node: shell.hosts_among(session, node, in_play, host) for node, host in main_hosts.items()}
-    may_be_partial = limit or play.serial or len(entered or ()) > 1
+    is_once = is_run_once(action)
+    may_be_partial = limit or play.serial or (entered is not None and len(running) > 1 and not is_once)
     if may_be_partial and not any(by_node.values()) and shell.node_of(session, variables["inventory_hostname"]):
         # The play is for nodes, but neither names nor addresses tell which.
         by_node = {node: [host for host in in_play if shell.node_of(session, host) == node] for node in main_hosts}
@@ -77,14 +80,19 @@ def read_play_nodes(
     if not nodes:
         return PlayNodes()
     of_batch = {host: nodes[host] for host in batch if host in nodes}
-    is_partial = bool(outside_limit) or set(of_batch.values()) != set(nodes.values())
-    is_partial |= 1 < len(set(nodes.values())) < len(main_hosts)
+    inside = {host: node for host, node in of_batch.items() if entered is None or host in entered}
+    shape = PlayShape(
+        cluster=frozenset(main_hosts),
+        in_play=frozenset(nodes.values()),
+        batch=tuple(of_batch.values()),
+        entered=frozenset(inside.values()),
+        is_limited=bool(outside_limit),
+        has_serial=any(str(size) != "0" for size in play.serial),
+        is_run_once=is_once,
+        names_host=has_host_condition(action),
+    )
     # With run_once, one host stands for its batch.
-    if entered is not None and not is_run_once(action):
-        inside = {host: node for host, node in of_batch.items() if host in entered}
-        has_serial = any(str(size) != "0" for size in play.serial)
-        is_partial |= has_serial and inside != of_batch
-        is_partial |= 1 < len(set(inside.values())) < len(main_hosts)
+    if not is_once:
         of_batch = inside
     before, after = _other_batches(action)
     of_others = {nodes[host] for host in (*before, *after) if host in nodes}
@@ -94,9 +102,20 @@ def read_play_nodes(
         others=tuple(nodes[host] for host in after if host in nodes and host in variables["ansible_play_hosts"]),
         left_out=tuple(node for node in main_hosts if node not in of_others and node not in of_batch.values()),
         outside_limit=outside_limit,
-        is_partial=is_partial,
+        shape=shape,
         has_other_batches=bool(of_others),
     )
+
+
+def hook_hosts(action: InventoryAction, role: str, play: PlayNodes, main_hosts: Mapping[str, str]) -> dict[str, str]:
+    """Return the host for the hooks of each node. Empty if the user has chosen the host that runs them.
+
+    If several hosts have entered the role, chance decides which of them does its work.
+    """
+    hosts = hosts_with_same_leader(action, role)
+    if action._task.delegate_to or len(hosts) < 2 or play.of_batch.keys().isdisjoint(hosts):
+        return {}
+    return {**main_hosts, **{node: host for host, node in play.of_batch.items()}}
 
 
 def _other_batches(action: InventoryAction) -> tuple[list[str], list[str]]:

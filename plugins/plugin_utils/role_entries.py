@@ -6,16 +6,12 @@ from __future__ import annotations
 
 import os
 from dataclasses import dataclass
-from typing import Any
-
-from ansible.module_utils.parsing.convert_bool import boolean
 
 from ..module_utils.api.errors import Blocked
 from ..module_utils.common.codec import deserialize, serialize
 from .action import Action
+from .play_keywords import is_in_lockstep
 from .run_marks import read_note, write_note
-
-_IN_LOCKSTEP = ("linear", "debug", "mitogen_linear")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -64,16 +60,7 @@ def entries_of_call(action: Action, role: str) -> dict[str, RoleEntry]:
     return found
 
 
-def is_in_lockstep(action: Action) -> bool:
-    """Return whether no host begins a task before all have ended the one before."""
-    return action._task.get_play().strategy.rpartition(".")[2] in _IN_LOCKSTEP
-
-
-def is_run_once(action: Action) -> bool:
-    """Return whether the task has ``run_once``, or anything that has included it."""
-    part: Any = action._task
-    while part is not None:
-        if boolean(action._templar.template(part.run_once), strict=False):
-            return True
-        part = part._parent
-    return False
+def hosts_with_same_leader(action: Action, role: str) -> list[str]:
+    """Return the hosts for which the host of the task does the work of the role, including itself."""
+    own = action._vars["inventory_hostname"]
+    return [host for host, entry in entries_of_call(action, role).items() if entry.leader == own]

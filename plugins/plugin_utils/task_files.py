@@ -18,6 +18,7 @@ from .action import ROLES, Action
 
 _FOR_HOOKS = ("install.yml", "restart.yml", "find_needs.yml")
 """The files of a role that a user may name."""
+_SHARED_TASKS = ROLES.with_name("playbooks") / "tasks"
 
 
 def find_hook(action: Action, role: str, name: str, replaces: str = "") -> str:
@@ -50,7 +51,7 @@ def _folders_of_user(action: Action) -> list[Path]:
     for folder in map(Path, folders):
         if folder.resolve() == ROLES.with_name("playbooks"):
             found.append(Path.cwd())
-        elif not folder.resolve().is_relative_to(ROLES):
+        elif not folder.resolve().is_relative_to(ROLES) and folder.resolve() != _SHARED_TASKS:
             found.append(folder)
     return found
 

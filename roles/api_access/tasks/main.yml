@@ -13,3 +13,8 @@
   ansible.builtin.include_tasks: ../../../playbooks/tasks/share_results.yml
   vars: {pve_role: api_access}
   when: not api_access_chosen.alone | default(true)
+
+- name: Refuse a start in the middle of the role
+  ansible.builtin.fail:
+    msg: "Start the role at its first task, with --start-at-task 'pve.mobility.api_access : Choose the host that works for the cluster'."
+  when: api_access_chosen is undefined

@@ -7,9 +7,19 @@
 
 - name: Take the node out of service
   ansible.builtin.include_tasks: drain.yml
-  when: drain_node_chosen.leads | default(false)
+  when: drain_node_chosen.leads | default(false) and not drain_node_chosen.defers_failure
+
+- name: Take the node out of service in a play that ends at its first failure
+  ansible.builtin.include_tasks: ../../../playbooks/tasks/clean_up_first.yml
+  vars: {pve_work: "{{ role_path }}/tasks/drain.yml"}
+  when: drain_node_chosen.leads | default(false) and drain_node_chosen.defers_failure
 
 - name: Share the results with the other hosts
   ansible.builtin.include_tasks: ../../../playbooks/tasks/share_results.yml
   vars: {pve_role: drain_node}
   when: not drain_node_chosen.alone | default(true)
+
+- name: Refuse a start in the middle of the role
+  ansible.builtin.fail:
+    msg: "Start the role at its first task, with --start-at-task 'pve.mobility.drain_node : Choose the host that works for the cluster'."
+  when: drain_node_chosen is undefined

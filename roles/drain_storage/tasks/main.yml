@@ -13,3 +13,8 @@
   ansible.builtin.include_tasks: ../../../playbooks/tasks/share_results.yml
   vars: {pve_role: drain_storage}
   when: not drain_storage_chosen.alone | default(true)
+
+- name: Refuse a start in the middle of the role
+  ansible.builtin.fail:
+    msg: "Start the role at its first task, with --start-at-task 'pve.mobility.drain_storage : Choose the host that works for the cluster'."
+  when: drain_storage_chosen is undefined

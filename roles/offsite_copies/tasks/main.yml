@@ -3,6 +3,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
 # Runs on all nodes at the same time. What concerns the cluster or the other host is done once.
+- name: Check the variables
+  pve.mobility.role_turn: {role: offsite_copies, step: check}
+  run_once: true
+
 - name: Find the guests
   pve.mobility.cluster_info:
     subset: [nodes, guests, replication]
@@ -128,3 +132,8 @@
       {%- endfor %}
   run_once: true
   when: offsite_copies_state == 'present'
+
+- name: Refuse a start in the middle of the role
+  ansible.builtin.fail:
+    msg: "Start the role at its first task, with --start-at-task 'pve.mobility.offsite_copies : Check the variables'."
+  when: offsite_copies_cluster is undefined

@@ -13,3 +13,8 @@
   ansible.builtin.include_tasks: ../../../playbooks/tasks/share_results.yml
   vars: {pve_role: replication}
   when: not replication_chosen.alone | default(true)
+
+- name: Refuse a start in the middle of the role
+  ansible.builtin.fail:
+    msg: "Start the role at its first task, with --start-at-task 'pve.mobility.replication : Choose the host that works for the cluster'."
+  when: replication_chosen is undefined

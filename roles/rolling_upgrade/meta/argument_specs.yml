@@ -52,8 +52,8 @@ argument_specs:
       rolling_upgrade_nodes:
         description:
           - The only nodes to upgrade; empty for all that are online and need it.
-          - If it is empty, a play for nodes upgrades those that enter the role. A single one stands for its cluster, unless C(serial) or
-            C(--limit) leaves out another. See R(the rules, ansible_collections.pve.mobility.docsite.rolling_upgrade.own_play).
+          - If it is empty, a play for nodes upgrades those that enter the role. A play for a single node upgrades its cluster.
+            See R(the rules, ansible_collections.pve.mobility.docsite.rolling_upgrade.own_play).
         type: list
         elements: str
         default: []

@@ -10,7 +10,12 @@
 
 - name: Check, plan and upgrade the cluster
   ansible.builtin.include_tasks: upgrade.yml
-  when: rolling_upgrade_chosen.leads | default(false)
+  when: rolling_upgrade_chosen.leads | default(false) and not rolling_upgrade_chosen.defers_failure
+
+- name: Upgrade the cluster in a play that ends at its first failure
+  ansible.builtin.include_tasks: ../../../playbooks/tasks/clean_up_first.yml
+  vars: {pve_work: "{{ role_path }}/tasks/upgrade.yml"}
+  when: rolling_upgrade_chosen.leads | default(false) and rolling_upgrade_chosen.defers_failure
 
 - name: Share the results with the other hosts
   ansible.builtin.include_tasks: ../../../playbooks/tasks/share_results.yml
@@ -19,4 +24,4 @@
 
 - name: Tell each host whether it was upgraded
   ansible.builtin.include_tasks: upgrade_result.yml
-  when: rolling_upgrade_chosen is not skipped
+  when: rolling_upgrade_chosen is undefined or rolling_upgrade_chosen is not skipped

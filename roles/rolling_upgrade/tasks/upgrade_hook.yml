@@ -2,8 +2,7 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
-# Runs the user's hook rolling_upgrade_hook for rolling_upgrade_node. Its tasks run on the host of the play that leads
-# the upgrade, which can be any node, unless they are delegated to rolling_upgrade_host.
+# Runs the user's hook rolling_upgrade_hook for rolling_upgrade_node.
 - name: Check that the hook is due
   pve.mobility.upgrade_step:
     step: allow_hook

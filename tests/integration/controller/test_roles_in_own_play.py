@@ -54,7 +54,8 @@ def play(site, role, *words, **keywords):
         (NOT_PVE3 | {"rolling_upgrade_nodes": ["pve3"]}, {}, "", "3", "of 1 node"),
         ({"run_once": True}, {}, "", "123", "too: pve2, pve3"),
         ({"run_once": True}, {}, "--limit pve2,pve3", "23", "not upgraded: pve1"),
-        ({"when": "inventory_hostname == 'pve2'"}, {}, "", "123", "too: pve1, pve3"),
+        ({"when": "inventory_hostname == groups.pve_nodes[0]"}, {}, "", "123", "Use run_once: true for that"),
+        pytest.param({"when": "inventory_hostname < 'pve2'"}, {}, "", "1", "out pve2, pve3", marks=pytest.mark.always),
         ({}, {"strategy": "free", "serial": 1}, "--limit pve2", "2", "of 1 node"),
     ],
 )
@@ -150,6 +151,69 @@ def test_only_the_hook_that_replaces_a_step_may_mean_the_roles_file(site, name):
     assert site.lab.writes() == []
 
 
+def hooks_of(site, role):
+    """Return the role with a hook that fails on the node, and one that cleans up on the controller."""
+    where = {"command": "hostname", "register": "where"}
+    site.write("where.yml", [where, {"fail": {"msg": "{{ pve_node | upper }} HOOK ON {{ where.stdout }}"}}])
+    site.write("before.yml", [{"include_tasks": "where.yml"}])
+    site.write("after.yml", [{"command": f"touch {site.folder}/cleaned", "delegate_to": "localhost"}])
+    prefix = role["role"].rpartition(".")[2]
+    return role | {f"{prefix}_before_drain": "before.yml", f"{prefix}_after_drain": "after.yml"}
+
+
+@pytest.mark.parametrize(
+    "role",
+    [
+        pytest.param(UPGRADE | {"rolling_upgrade_order": ["pve1"]}, marks=pytest.mark.always),
+        DRAIN | {"drain_node_pinned": "stop"},
+    ],
+)
+def test_a_hook_runs_on_its_node_and_a_fatal_play_cleans_up(site, role):
+    # With one fork, pve3 does the work. No host may go on to the task after the role.
+    keywords = {"order": "reverse_inventory", "any_errors_fatal": True, "max_fail_percentage": 0, "post_tasks": OBJECTS}
+    role = hooks_of(site, role) | {"when": "inventory_hostname != 'pve2'"}
+    said = play(site, role, "--forks=1", hosts="pve_nodes", **keywords)
+    assert said.code and "PVE1 HOOK ON pve1" in said, said.text
+    assert (site.folder / "cleaned").exists(), said.text
+    assert "OWN HOOK" not in said
+
+
+@pytest.mark.long
+def test_a_host_that_stands_for_its_cluster_keeps_the_hooks_and_cleans_up(site):
+    role = hooks_of(site, DRAIN) | {"drain_node_pinned": "stop", "run_once": True}
+    said = play(site, role, hosts="pve_nodes", order="reverse_inventory", max_fail_percentage=0)
+    assert said.code and "PVE1 HOOK ON pve3" in said, said.text
+    assert (site.folder / "cleaned").exists(), said.text
+
+
+@pytest.mark.long
+def test_a_delegated_role_keeps_its_hooks_on_that_host(site):
+    role = hooks_of(site, DRAIN) | {"drain_node_pinned": "stop", "delegate_to": "pve2"}
+    assert "PVE1 HOOK ON pve2" in play(site, role, hosts="pve_nodes")
+
+
+@pytest.mark.long
+def test_each_host_gets_the_result_with_run_once_and_max_fail_percentage(site):
+    role = DRAIN | {"drain_node_pinned": "stop", "run_once": True}
+    check = {"assert": {"that": "drain_node_result is changed"}}
+    ok(play(site, role, "--check", hosts="pve_nodes", max_fail_percentage="{{ 0 }}", post_tasks=[check]))
+
+
+@pytest.mark.parametrize(
+    ("role", "task"),
+    [
+        (UPGRADE, "Tell each host*"),
+        ({"role": "pve.mobility.migration_network", "migration_network_network": "10.9.0.0/24"}, "*datacenter.cfg"),
+    ],
+)
+def test_a_start_inside_a_role_fails_and_names_the_task_that_works(site, role, task):
+    said = play(site, role, "--check", "--start-at-task", task)
+    assert said.code, said.text
+    first = re.search(r"--start-at-task '(.*?)'", said.text)[1]
+    said = play(site, role | {"rolling_upgrade_proof": 443}, "--check", "--start-at-task", first)
+    assert "network-no-address" in said or "Set `rolling_upgrade_policy: {proof: …}`" in said, said.text
+
+
 @pytest.mark.parametrize("role", [DRAIN, {"role": UPGRADE["role"]}])
 def test_the_advice_of_a_refusal_works_as_printed(site, role):
     said = play(site, role, "--check")
@@ -194,3 +258,25 @@ def test_standard_output_stays_json(site):
     done = run(["ansible-playbook", file, "-e", "drain_node_pinned=stop"], site.folder, environment, HUNG)
     assert json.loads(done.stdout) == {}
     assert "Draining pve1" in done.stderr
+
+
+def test_the_standards_do_without_a_node_that_is_off_or_refuse_before_the_first_write(tmp_path):
+    storages = {"tank": {"type": "zfspool", "pool": "tank", "nodes": ["pve1", "pve2"]}}
+    cluster = CLUSTER | {"storages": storages, "zfs_pools": {"tank": {"size": "1T"}}, "guests": {}}
+    network = {"role": "pve.mobility.migration_network", "migration_network_network": "10.0.0.0/24"}
+    network |= {"migration_network_accept": ["network-corosync"], "migration_network_nodes": ["pve1", "pve2"]}
+    role = {"role": "pve.mobility.zfs_storage", "zfs_storage_create_datasets": True}
+    standard = {"tank": {"pool": "tank"}, "new": {"pool": "tank/new"}}
+    with running_lab(cluster | {"datacenter": {"migration": "secure,network=10.0.0.0/24"}}, speed=60.0) as lab:
+        site = Site(lab, tmp_path)
+        lab.control("POST", "/node", {"node": "pve2", "action": "power-off"})
+        lab.control("POST", "/advance", {"seconds": 200})
+        assert "(dataset-unproven)" in play(site, role | {"zfs_storage_standard": standard}).text
+        standard["new"]["nodes"] = ["pve1"]
+        role["zfs_storage_standard"] = standard
+        assert "(release-unproven)" in play(site, role).text
+        assert lab.writes() == []
+        assert "tank/new" not in [row["pool"] for row in lab.api("/nodes/pve1/scan/zfs")]
+        said = ok(play(site, None, roles=[role | {"zfs_storage_accept": ["release-unproven"]}, network]))
+        assert "tank was not checked on pve2" in said and "warn   network-unproven" in said
+        assert {row["storage"]: row.get("nodes") for row in lab.api("/storage")} == {"tank": None, "new": "pve1"}

@@ -1,0 +1,74 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Which nodes the role upgrades in the user's play."""
+
+import pytest
+
+from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.node_choice import PlayShape, choose_nodes
+from ansible_collections.pve.mobility.plugins.plugin_utils.play_keywords import names_one_host
+
+
+@pytest.mark.parametrize(
+    ("in_play", "batch", "entered", "keywords", "choice"),
+    [
+        ("123", "123", "1", "names_nodes names_host", "NAMED"),
+        ("", "", "", "", "CLUSTER"),
+        ("1", "1", "1", "", "CLUSTER"),
+        ("1", "1", "1", "has_serial", "CLUSTER"),
+        ("1", "1", "", "", "CLUSTER"),
+        ("1", "1", "1", "is_limited", "BATCH"),
+        ("12", "12", "12", "", "BATCH"),
+        ("12", "12", "1", "names_host", "BATCH"),
+        ("12", "12", "1", "is_run_once", "BATCH"),
+        ("123", "1", "1", "has_serial names_host", "BATCH"),
+        ("123", "123", "1", "has_serial names_host", "BATCH"),
+        ("123", "123", "123", "has_serial", "CLUSTER"),
+        ("123", "23", "2", "is_limited names_host", "BATCH"),
+        ("123", "123", "1", "is_run_once", "CLUSTER"),
+        ("123", "123", "1", "is_run_once names_host", "CLUSTER"),
+        ("123", "23", "2", "is_run_once", "BATCH"),
+        ("123", "123", "123", "", "CLUSTER"),
+        # The usual way to say "once", also for a host that is no node.
+        ("123", "123", "1", "names_host", "CLUSTER_BY_CONDITION"),
+        ("123", "321", "3", "names_host", "CLUSTER_BY_CONDITION"),
+        ("123", "123", "", "names_host", "CLUSTER_BY_CONDITION"),
+        # Other conditions, and failures.
+        ("123", "123", "2", "names_host", "LAST_NODE"),
+        ("123", "123", "1", "", "LAST_NODE"),
+        ("123", "23", "2", "names_host", "LAST_NODE"),
+        ("123", "3", "3", "", "LAST_NODE"),
+        ("123", "123", "12", "names_host", "BATCH"),
+        ("123", "23", "23", "", "BATCH"),
+        ("123", "123", "", "", "BATCH"),
+    ],
+)
+def test_the_choice_in_a_cluster_of_three(in_play, batch, entered, keywords, choice):
+    play = PlayShape(
+        cluster=frozenset("123"),
+        in_play=frozenset(in_play),
+        batch=tuple(batch),
+        entered=frozenset(entered),
+        **dict.fromkeys(keywords.split(), True),
+    )
+    assert choose_nodes(play).name == choice
+
+
+@pytest.mark.parametrize(
+    ("condition", "is_once"),
+    [
+        ("inventory_hostname == 'pve1'", True),
+        ("inventory_hostname==groups['pve'] | ansible.builtin.first", True),
+        ("(ansible_play_hosts[0] == inventory_hostname) and patch_today", True),
+        ("{{ inventory_hostname == first }}", True),
+        ("inventory_hostname != 'pve2'", False),
+        ("not inventory_hostname == 'pve2'", False),
+        ("inventory_hostname == 'pve1' or patch_today", False),
+        ("hostvars[inventory_hostname].day == today", False),
+        ("inventory_hostname in due", False),
+        ("note == 'inventory_hostname == x'", False),
+        ("True", False),
+        ("inventory_hostname ==", False),
+    ],
+)
+def test_which_conditions_name_one_host(condition, is_once):
+    assert names_one_host(condition) is is_once
