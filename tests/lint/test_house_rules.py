@@ -146,7 +146,7 @@ def test_no_handler_catches_everything() -> None:
 
 def test_commands_quote_every_value() -> None:
     texts = files("roles", "playbooks", "docs", "extensions", suffixes={".yml"})
-    nothing([f"{name}: {value}" for name, text in texts for value in unquoted(yaml.safe_load(text))])
+    nothing([f"{name}: {value}" for name, text in texts for value in unquoted(yaml.load(text, yaml.BaseLoader))])
     assert list(unquoted([{"block": [{"ansible.builtin.shell": {"cmd": "ls {{ a | quote }} {{ b }}"}}]}])) == ["b"]
 
 
