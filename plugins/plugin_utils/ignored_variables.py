@@ -22,7 +22,9 @@ def renamed_options(role: str) -> dict[str, str]:
     if not playbook.is_file():
         return {}
     tasks = (task for play in yaml_load(playbook.read_bytes()) for task in play.get("tasks", ()))
-    options = next((task["pve.mobility.variables"] for task in tasks if "pve.mobility.variables" in task), {})
+    options: dict[str, Any] = next(
+        (task["pve.mobility.variables"] for task in tasks if "pve.mobility.variables" in task), {}
+    )
     return dict(options.get("role_names", {}))
 
 
