@@ -168,7 +168,8 @@ def run_table(options):
 def main():
     options = parse_options()
     gc.set_threshold(50_000)
-    with tempfile.TemporaryDirectory() as folder:
+    # The collection starts nothing once its parent has ended, and a run in the background outlives its shell.
+    with tempfile.TemporaryDirectory() as folder, mock.patch.object(os, "getppid", return_value=os.getpid()):
         if options.checkout is None:
             sync()
             sys.path.insert(0, str(area.COLLECTIONS))

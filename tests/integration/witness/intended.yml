@@ -18,13 +18,76 @@ end of maintenance mode gives failback back:
   shows: '^of |is on pve1, not|^HA failback of \d+ is 1, not 0'
   along_with: 'HA failback of \d+ is 1, not 0'
 
+partners are followed:
+  from: 1.9.0
+  harm: A task succeeds while a partner is on its way, or all groups with a container are down together.
+  page: waits for the HA partners
+  kinds: [slower, logins]
+  commands: [migrate, drain, return, recover_node, upgrade]
+  traits: [partners]
+  says: 'ha-partners|along with|→ pve1 done'
+
+a partner is off:
+  from: 1.9.0
+  harm: A task succeeds although the container that HA took along is off.
+  page: fails if one of them is off
+  kinds: [fails]
+  commands: [migrate]
+  traits: [container partner, failing starts]
+  release_was: is off after the migration of its group
+
+no shutdown while a guest is off:
+  from: 1.9.0
+  harm: A loop leaves each of its guests off.
+  page: shut down no further guest
+  kinds: [fails, places, settings]
+  commands: [migrate, move_disk]
+  traits: [failing starts]
+  says: is not shut down while .* is off
+
 failback would undo the migration:
   from: 1.8.0
-  harm: HA migrates the guest back at once, and restarts a container twice.
+  harm: HA migrates the guest on at once, and restarts a container twice.
   page: block a migration that HA's failback would undo
-  kinds: [fails]
+  kinds: [fails, places, settings]
   commands: [migrate, preflight]
-  shows: '\(ha-preferred-node\)'
+  says: 'would migrate it away .* \(ha-preferred-node\)'
+
+an option does not work for one guest of a list:
+  from: 1.8.0
+  harm: A list ends half migrated, for a reason that was known before.
+  page: If an option does not work for one guest of a selection, none is migrated
+  kinds: [places, settings, key]
+  commands: [migrate]
+  says: 'guests did not migrate: .*(was not tried, because|the HA manager ignores)'
+  shows: '^(?!the result)|lacks guests\[\]\.failure\.seen_at'
+
+link speeds are read:
+  from: 1.8.0
+  harm: A long copy floods the link of corosync without a warning, and HA fences the node.
+  page: read the speed of the links by SSH
+  kinds: [logins]
+  commands: [migrate]
+  traits: [ha]
+  shows: "^migrate logs in to \\['pve.', 'pve.'\\]"
+
+preflight reads what a run would read:
+  from: 1.8.0
+  harm: A play passes its check without a warning that the migration then prints.
+  page: preflight also asks the nodes
+  kinds: [logins]
+  commands: [preflight]
+  traits: [inventory]
+
+a drain borrows failback:
+  from: 1.8.0
+  harm: HA migrates the guests that prefer the node all at once, to targets that were not checked.
+  page: turn off the failback of guests that prefer the node
+  kinds: [logins]
+  commands: [drain]
+  options: {pinned: auto}
+  traits: [no ssh]
+  says: has turned off the failback
 
 preflight refuses what migrate refuses:
   from: 1.8.0
