@@ -155,3 +155,42 @@ def test_node_maintenance_leaves_what_protects_the_data_of_a_recovery():
     task(lab, "node_maintenance", node="pve1", state="inactive")
     lab.advance(300)
     assert without_failback(lab) == [100] and places(lab) == {100: "pve3"}
+
+
+def test_node_maintenance_sends_no_guest_home_by_way_of_another_node():
+    lab = drained({200: CONTAINER}, {"home": prefers("ct:200", "pve1:3,pve2:2")})
+    sh(lab, "pve2", "ha-manager crm-command relocate ct:200 pve3")
+    lab.advance(120)
+    assert places(lab) == {200: "pve3"}
+    assert end_mode(lab)["warnings"] == []
+    lab.advance(300)
+    assert places(lab) == {200: "pve1"} and len(tasks(lab, "vzmigrate")) == 3
+
+
+def test_node_maintenance_leaves_no_choice_of_nodes_to_ha():
+    guests = {100: {"disk": "tank:1G", "replicate": ["pve3"]}}
+    lab = drained(guests, {"home": prefers("vm:100", "pve1,pve2")})
+    assert "may choose pve2" in end_mode(lab)["warnings"][0]
+    lab.advance(300)
+    assert places(lab) == {100: "pve3"}
+    assert not role(lab, "returned").get("failed")
+    assert_as_before(lab)
+
+
+def test_node_maintenance_splits_no_partners():
+    guests = {100: {}, 101: {"ha": {"failback": 0}}}
+    lab = drained(guests, {"home": prefers("vm:100"), "pair": together("vm:100,vm:101")})
+    assert "would stay behind" in end_mode(lab)["warnings"][0]
+    assert not role(lab, "returned").get("failed")
+    assert places(lab) == {100: "pve1", 101: "pve1"} and without_failback(lab) == [101]
+
+
+def test_a_role_that_cannot_use_the_mode_pauses_the_balancer_until_the_return():
+    others = {vmid: {"node": f"pve{2 + vmid % 2}", "ha": False, "memory": "8G"} for vmid in range(120, 124)}
+    lab = start({100: {"memory": "8G"}, 101: {"memory": "1G"}} | others, datacenter=BALANCED)
+    result = role(lab, "drained", exclude=["101"], **AUTO)
+    lab.advance(900)
+    assert not is_in_maintenance(lab) and places(lab)[100] != "pve1"
+    assert ["ha-auto-rebalance" in text for text in result["warnings"]] == [True]
+    assert not role(lab, "returned").get("failed")
+    assert places(lab)[100] == "pve1" and is_balanced(lab)

@@ -15,9 +15,18 @@ from ...common.codec import serialize
 from ...common.ignoring import ignoring
 from ...common.quantity import format_count
 from ...model.moves.move import Mode
-from ...model.records.record import CLOSED, EMPTIED, MAINTENANCE_MODE, PARTLY_DRAINED, RESTORED, RecordFlag
+from ...model.records.record import (
+    BALANCER_OFF,
+    CLOSED,
+    EMPTIED,
+    MAINTENANCE_MODE,
+    PARTLY_DRAINED,
+    RESTORED,
+    RecordFlag,
+)
 from ...model.state import ClusterState
 from ...model.verdicts.final_state import ClosingLook, casualties_of, describe_failed_guests
+from ...planning.loans.loan import loans_of_kind
 from ...planning.placement.plan import Fate
 from ...planning.placement.policy import Pinned
 from ...planning.placement.progress import MAINTENANCE, initial_guest_states
@@ -267,6 +276,8 @@ class DrainRun:
         balances = state.options is not None and state.options.auto_rebalance and state.ha_resources
         node = state.node(result["node"])
         if not balances or node is None or node.maintenance or self.request.maintenance or self.work.borrowed:
+            return []
+        if loans_of_kind(self.work.record, BALANCER_OFF):
             return []
         return [f"{node.name} may not stay empty, because HA's balancer is on. Add maintenance=true to prevent that."]
 

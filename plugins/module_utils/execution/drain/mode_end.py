@@ -7,6 +7,8 @@ The settings come first. HA then brings the guests home as soon as the mode ends
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from functools import partial
 from typing import Any
 
 from ...api.errors import MobilityError
@@ -14,6 +16,7 @@ from ...api.session import Session
 from ...common.ignoring import ignoring
 from ...model.records.record import BALANCER_OFF, FAILBACK_OFF, RULE_DISABLED
 from ...planning.loans.loan import Loan, loans_of_kind
+from ...planning.loans.way_home import why_not_straight_home
 from ...work.record import Records
 from ...work.report import Report
 from ..executor import maintenance
@@ -35,15 +38,19 @@ def end_mode(
         return maintenance.run(session, wish, host, check, report)
     # A switch that is refused must change nothing.
     maintenance.run(session, wish, host, check=True)
+    has_given, warnings = _give_back(session, wish.node, loans, report, check=check)
     try:
-        has_given = _give_back(session, wish.node, report, check=check)
-    except MobilityError as error:
-        has_given = False
-        session.written.warnings += [f"{text} {error.message}" for text in describe_borrowed(wish.node, loans)]
-    result = maintenance.run(session, wish, host, check, report)
-    if has_given and not result["changed"]:
+        result = maintenance.run(session, wish, host, check, report)
+    except MobilityError:
+        session.written.warnings += warnings
+        raise
+    is_unfollowed = has_given and not result["changed"]
+    if warnings and result["changed"] and wish.wait and not check:
+        # Now the node itself is the best one for the guests that HA would have taken to the second best.
+        is_unfollowed, warnings = _give_back(session, wish.node, _read_loans(session, wish.node), report, check=False)
+    if is_unfollowed:
         report.say(f"  HA may now migrate guests back to {wish.node}. This task does not follow them.")
-    return result | {"changed": result["changed"] or has_given}
+    return result | {"changed": result["changed"] or has_given, "warnings": [*warnings, *result["warnings"]]}
 
 
 def _read_loans(session: Session, node: str) -> list[Loan]:
@@ -54,15 +61,21 @@ def _read_loans(session: Session, node: str) -> list[Loan]:
     return []
 
 
-def _give_back(session: Session, node: str, report: Report, *, check: bool) -> bool:
-    """Give back the settings for which that is safe, warn of the others, and return whether there were any."""
+def _give_back(
+    session: Session, node: str, loans: Sequence[Loan], report: Report, *, check: bool
+) -> tuple[bool, list[str]]:
+    """Give back the settings for which that is safe. Return whether there were any, and warnings about the others."""
     request = DrainRequest(node)
-    with DrainRecord(session, request) as work:
-        kept = {}
-        # A node that still boots cannot be checked. The switch waits for it, and stops migrations that keep failing.
-        if find_node(read_resources(session), node).online:
-            kept = WayBack(work, request, report, check=check).failback_to_keep()
-        returns = work.give_back(report, check=check, ending=[loan for loan in work.ha_loans if loan not in kept])
-        returns.owed += still_owed(work.records, kept)
-        session.written.warnings += [*dict.fromkeys(kept.values()), *returns.sentences()]
-    return bool(returns.given)
+    try:
+        with DrainRecord(session, request) as work:
+            way = WayBack(work, request, report, check=check, timed=False)
+            # A node that still boots cannot be checked. The switch stops migrations that keep failing.
+            is_online = find_node(read_resources(session), node).online
+            kept = way.failback_to_keep(partial(why_not_straight_home, node, loans)) if is_online else {}
+            due = [loan for loan in work.ha_loans if loan not in kept]
+            returns = work.give_back(report, check=check, ending=due)
+            returns.owed += still_owed(work.records, kept)
+    except MobilityError as error:
+        named = describe_borrowed(node, loans)
+        return False, [error.message, *(text for text in named if text not in error.message)]
+    return bool(returns.given), [*dict.fromkeys(kept.values()), *returns.sentences()]

@@ -109,9 +109,12 @@ def prepare_drain(work: DrainRecord, request: DrainRequest, report: Report) -> P
         findings = _planned_findings(state, request, plan.moves_of(step))
         findings += _require_safe_shutdowns(state, request, plan, step)
         findings += plan_findings(plan, plan.moves_of(step), state, request.policy)
-    if request.switches_mode and any(move.steered for move in plan.moves_of(step)):
+    if request.pauses_balancer and any(move.steered for move in plan.moves_of(step)):
         findings = [item for item in findings if item.id != REBALANCE.id]
-        findings += paused_balancer_findings(state, "while the guests leave, and while they return")
+        until = (
+            "while the guests leave, and while they return" if request.switches_mode else "until the guests are back"
+        )
+        findings += paused_balancer_findings(state, until)
     if request.require_empty and not request.maintenance:
         plan = replace(plan, problems=(*plan.problems, *_failback_problems(state, plan.moves_of(step))))
     stopping = [stay.guest for stay in plan.stays_of(step.number, Fate.STOP)]
@@ -214,8 +217,13 @@ def _plan(work: DrainRecord, request: DrainRequest) -> tuple[ClusterState, Judge
     return state, judged
 
 
-def planning_snapshots(work: DrainRecord, may_move: Callable[[Guest], bool]) -> Iterator[ClusterState]:
-    """Yield snapshots to plan with. In a large cluster, the first lacks the configurations of guests that stay."""
+def planning_snapshots(
+    work: DrainRecord, may_move: Callable[[Guest], bool], *, timed: bool = True
+) -> Iterator[ClusterState]:
+    """Yield snapshots to plan with. In a large cluster, the first lacks the configurations of guests that stay.
+
+    :param timed: whether estimates matter. They cost logins to the nodes.
+    """
     seen = read_resources(work.session)
     few_configs = frozenset(guest.vmid for guest in seen.guests if may_move(guest))
     attempts = (few_configs, None) if len(seen.guests) > MANY_GUESTS else (None,)
@@ -224,7 +232,7 @@ def planning_snapshots(work: DrainRecord, may_move: Callable[[Guest], bool]) -> 
             EVERYTHING | {"history"}, configs=configs, history=EARLIER_MOVES, thin_metadata=bool(few_configs)
         )
         first = next(filter(may_move, seen.guests), None)
-        state = gather_evidence(work.session, parts, seen, source=first.node if first else None)
+        state = gather_evidence(work.session, parts, seen, source=first.node if first and timed else None)
         if any(task.type == "vzmigrate" for task in state.tasks):
             # A container that is off for its move is waited for, unlike one that is down.
             moving = InFlightReader(work.session).read(seen, (), own=few_configs)

@@ -136,6 +136,17 @@ class DrainRequest:
         return self.mode is not None and self.maintenance
 
     @property
+    def pauses_balancer(self) -> bool:
+        """Whether the role has to keep the node empty: until the mode is on, or without it until the guests return."""
+        chooses_mode = self.mode is not None and self.mode.wanted is None and self.needs_empty_node
+        return self.switches_mode or chooses_mode
+
+    @property
+    def needs_empty_node(self) -> bool:
+        """Whether the drain may use whatever empties the node."""
+        return self.policy.pinned is Pinned.AUTO and self.require_empty
+
+    @property
     def binding_options(self) -> dict[str, str]:
         """The options with which an interrupted drain has to be resumed."""
         policy = self.policy

@@ -176,10 +176,11 @@ class DrainStep:
             self.view.expire()
 
     def _pause_balancer(self) -> None:
-        """Keep HA's balancer from bringing guests back until the role has turned maintenance mode on."""
+        """Keep HA's balancer from bringing back the guests that lack their failback."""
         # Without the pause, the drain migrates such a guest again.
-        if self.request.switches_mode and pause_auto_rebalance(self.lender):
-            self.moves.report.say(f"  HA's balancer is paused until {self.state.node} is in maintenance mode")
+        if self.request.pauses_balancer and pause_auto_rebalance(self.lender):
+            until = f"{self.state.node} is in maintenance mode" if self.request.switches_mode else "the guests are back"
+            self.moves.report.say(f"  HA's balancer is paused until {until}")
 
     def pause(self) -> float:
         return POLL if self.moves.over else self.moves.pause()

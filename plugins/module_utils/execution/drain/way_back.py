@@ -32,6 +32,7 @@ from ...planning.ha_returns import (
 )
 from ...planning.loans.kinds import KINDS
 from ...planning.loans.loan import Loan, loans_of_kind
+from ...planning.loans.surroundings import Surroundings
 from ...planning.placement.affinity import Affinity
 from ...work.engine import wait
 from ...work.report import Report
@@ -56,6 +57,7 @@ _POLL = 5.0
 class WayBack:
     """The end of a drain's maintenance mode.
 
+    :ivar timed: whether estimates matter. They do not for a caller that has no limits.
     :ivar switch: the result of the switch, also of one that has failed; empty if there was none.
     :ivar returning: the guests that HA would bring back.
     :ivar left: a row for each of them that was left to HA, and has not come back.
@@ -67,6 +69,7 @@ class WayBack:
     request: DrainRequest
     report: Report
     check: bool
+    timed: bool = True
     switch: dict[str, Any] = field(default_factory=dict)
     returning: Sequence[Guest] = ()
     left: list[dict[str, Any]] = field(default_factory=list)
@@ -127,8 +130,11 @@ class WayBack:
         result["findings"] = [*self.findings, *result.get("findings", ())]
         return with_switch(result, self.switch, self.report, returning=True)
 
-    def failback_to_keep(self) -> dict[Loan, str]:
-        """Return the loans of failback that an abandoned drain must not give back, each with the reason."""
+    def failback_to_keep(self, objects: Callable[[Surroundings, Guest], str] | None = None) -> dict[Loan, str]:
+        """Return the loans of failback that must not be given back while guests are away, each with the reason.
+
+        :param objects: returns a further reason against a guest's failback, if there is one.
+        """
         work = self.work
         loans = loans_of_kind(work.record, FAILBACK_OFF)
         if not loans:
@@ -143,6 +149,8 @@ class WayBack:
         objections = self._objections(state, drawn_back)
         for vmid, options in limits_ignored_by_returns(state, drawn_back, self.request.policy).items():
             objections.setdefault(vmid, f"HA would not obey {join_with_and(options)}")
+        if objects is not None:
+            objections = {guest.vmid: objects(now, guest) for guest in away} | objections
         setting_of = partial(KINDS[FAILBACK_OFF].setting_of, now=now)
         reasons = {}
         for loan, guest in guests.items():
@@ -192,7 +200,11 @@ class WayBack:
     def _read_state(self, guests: Sequence[Guest]) -> ClusterState:
         work = self.work
         vmids = {guest.vmid for guest in guests} | work.record.homes.keys()
-        state = next(planning_snapshots(work, lambda guest: guest.vmid in vmids or guest.node == work.subject))
+
+        def may_move(guest: Guest) -> bool:
+            return guest.vmid in vmids or guest.node == work.subject
+
+        state = next(planning_snapshots(work, may_move, timed=self.timed))
         return replace(state, guests=work.as_started(state.guests))
 
     def _objections(self, state: ClusterState, guests: Sequence[Guest]) -> dict[int, str]:

@@ -18,7 +18,6 @@ from ...common.ignoring import ignoring
 from ...model.records.record import BALANCER_OFF, FAILBACK_OFF
 from ...planning.loans.loan import loans_of_kind
 from ...planning.placement.plan import Fate, parse_plan
-from ...planning.placement.policy import Pinned
 from ...work.report import Report
 from ..executor import maintenance
 from ..executor.safe_switch import require_safe_switch
@@ -101,7 +100,7 @@ def _suits_mode(session: Session, request: DrainRequest, foresee: Callable[[], o
 
     :param foresee: raises if the mode cannot be switched.
     """
-    if request.policy.pinned is not Pinned.AUTO or not request.require_empty:
+    if not request.needs_empty_node:
         return False
     try:
         trial = drain.run(session, request, check=True)
