@@ -19,7 +19,7 @@ from ..module_utils.inputs.files import parse_json, read_text, writing
 from ..module_utils.model.state import ClusterState
 from ..module_utils.planning.placement.home import terraform_warnings
 from ..module_utils.planning.placement.plan import Plan, parse_plan
-from ..module_utils.planning.placement.plan_findings import plan_findings
+from ..module_utils.planning.placement.plan_findings import limit_of_plan, plan_findings
 from ..module_utils.planning.placement.refusal import plan_refusal_message
 from ..module_utils.planning.upgrade.planner import plan_upgrade
 from ..module_utils.planning.upgrade.shorter import suggest_stay
@@ -50,7 +50,7 @@ class ActionModule(JudgingAction):
             "problems": list(plan.problems),
             "warnings": list(terraform_warnings(plan, state, policy.judge.placement)),
         }
-        for text, colour in plan_show.upgrade_lines(plain):
+        for text, colour in plan_show.upgrade_lines(plain | {"limit": limit_of_plan(plan, state, policy)}):
             self._report().say(text, colour)
         self._report().findings(found.as_dict() for found in plan_findings(plan, plan.moves, state, policy))
         if suggestion := suggest_stay(state, policy, plan, {}):

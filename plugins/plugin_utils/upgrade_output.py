@@ -15,6 +15,7 @@ from ..module_utils.common.quantity import format_short_list
 from ..module_utils.model.software.hypervisor import Versions
 from ..module_utils.model.state import ClusterState
 from ..module_utils.planning.placement.plan import Plan
+from ..module_utils.planning.placement.plan_findings import limit_of_plan
 from ..module_utils.planning.upgrade.policy import UpgradePolicy
 from ..module_utils.planning.upgrade.window import WindowForecast
 from ..module_utils.work.report import Report
@@ -62,7 +63,7 @@ class UpgradeTerminal:
     def show_plan(self, plan: Plan, state: ClusterState, policy: UpgradePolicy, forecast: WindowForecast) -> None:
         plain = plan.as_dict()
         self.report.say("")
-        for text, colour in plan_show.upgrade_lines(plain):
+        for text, colour in plan_show.upgrade_lines(plain | {"limit": limit_of_plan(plan, state, policy)}):
             self.report.say(text, colour)
         self._show_scope(plan)
         if path := self.variables["plan_report"]:

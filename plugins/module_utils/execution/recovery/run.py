@@ -129,8 +129,9 @@ def _run_recovery(
         except MobilityError as error:
             if isinstance(error, ApiError | Lost) and jobs and request.state == "recovered" and node in state.offline:
                 error.message += f" Keep {node} off until this succeeds: replication may overwrite what it wrote last."
-            if recovery.result.changed and not check:
-                error.details |= {"changed": True, "guests": recovery.result.as_dict(check)["guests"]}
+            if (recovery.result.changed or recovery.result.guests) and not check:
+                changed = recovery.result.changed or bool(error.details.get("changed"))
+                error.details |= {"changed": changed, "guests": recovery.result.as_dict(check)["guests"]}
             raise
     result = recovery.result.as_dict(check) | {"node": node, "held": sorted(held_jobs(recovery.record))}
     if result["problems"] and not check:

@@ -8,6 +8,8 @@ from collections.abc import Collection, Container, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
+from ...common.codec import serialize
+from ...common.grouped import group_by_key
 from ...common.quantity import format_count, format_short_list, singular_or_plural
 from ...model.cluster.condition import Condition
 from ...model.cluster.resources import Guest
@@ -140,13 +142,15 @@ def drain_verdict(goal: DrainGoal, history: DrainHistory, look: ClosingLook) -> 
             f"It is unknown whether {', '.join(goal.nodes)} is empty, because this account has NoAccess on"
             f" {history.hidden}. Look at qm list and pct list there before you switch it off."
         )
+    lost += [loss for end in ends for loss in end.lost]
+    losses = group_by_key((loss.vmid, loss) for loss in lost)
     return DrainVerdict(
         empty=empty,
-        moves=tuple(_result_row(entry, look) for entry in entries),
+        moves=tuple(_result_row(entry, look, losses.get(entry.move.guest, [])) for entry in entries),
         left=tuple(left),
         in_the_way=tuple(guest.label for guest in busy if _is_in_the_way(goal, guest)),
         ends=tuple(ends),
-        lost=(*lost, *(loss for end in ends for loss in end.lost)),
+        lost=tuple(lost),
         warnings=tuple(warnings),
         failure=" ".join(filter(None, failures)),
     )
@@ -162,9 +166,10 @@ def _is_in_the_way(goal: DrainGoal, guest: Guest) -> bool:
     return guest.vmid not in goal.excluded and not (goal.maintenance_follows and guest.managed)
 
 
-def _result_row(entry: DrainMove, look: ClosingLook) -> dict[str, Any]:
+def _result_row(entry: DrainMove, look: ClosingLook, lost: Sequence[Loss]) -> dict[str, Any]:
     """Return the result's row for a move, with the state of its guest at the end."""
     row = (entry.row or {**entry.common_row_fields(), "state": entry.stage}) | look.facts(entry.move.guest)
+    row["lost"] = serialize(lost)
     if entry.move.guest in look.restarted:
         row["harm"] = entry.harm or look.end_of(entry.start).sentence
     if entry.stage == FAILED:
