@@ -238,7 +238,7 @@ def _describe_failed_moves(
     not_stopped: Container[int],
 ) -> str:
     """Return the failure message about guests that did not move or have died; empty if there are none."""
-    causes = {entry.move.label: _result_row(entry, look)["msg"] for entry in entries if entry.stage == FAILED}
+    causes = {entry.move.label: _result_row(entry, look, [])["msg"] for entry in entries if entry.stage == FAILED}
     explained = {entry.move.guest for entry in entries if entry.stage == FAILED}
     explained |= {item.guest.vmid for item in left if item.leaves_later}
     for item in left:
