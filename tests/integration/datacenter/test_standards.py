@@ -327,7 +327,7 @@ def newest(mixed: Lab) -> Lab:
 
 
 def test_an_older_api_host_alone_is_refused(mixed: Lab) -> None:
-    for name, words in (("old", "needs Proxmox VE 9.0 or newer"), ("mid", "only new (9.2.11) can read")):
+    for name, words in (("old", "runs 8.4. Add new to api_host"), ("mid", "only new (9.2.11) can read")):
         host = mixed.info["hosts"][list(MIXED["nodes"]).index(name)]
         refused = options(mixed, max_workers=3, api_host=[host]).result
         assert refused["failure"]["kind"] == "unsupported", refused

@@ -107,9 +107,9 @@ def _node_versions(session: Session) -> dict[str, Version]:
 
 def advice_to_reach(host: NewestHost, needed: Version) -> str:
     """Return how to get an API host with at least that version, as the beginning of a sentence."""
-    newer = [name for name, version in _node_versions(host.session).items() if version >= needed]
+    newer = [(version, name) for name, version in _node_versions(host.session).items() if version >= needed]
     if newer:
-        return f"Add {min(newer, key=natural_sort_key)} to api_host"
+        return f"Add {max(newer)[1]} to api_host"
     return f"No online node runs that release. Upgrade the cluster to {format_version(needed)} first"
 
 
