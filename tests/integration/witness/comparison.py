@@ -101,6 +101,7 @@ def is_allowed_by(entry, difference, ours, theirs, release):
         and set(entry.get("traits", ())) <= set(ours.traits)
         and bool(re.search(entry.get("shows", ""), difference.text))
         and any(re.search(entry.get("along_with", ""), other.text) for other in differences(ours, theirs))
+        and bool(re.search(entry.get("after", ""), " ".join(task.said for task in ours.tasks)))
         and bool(re.search(entry.get("release_was", ""), theirs.why))
         and any(_fits(entry, task) for task in difference.tasks or [Task("")])
     )

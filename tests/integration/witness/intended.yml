@@ -5,6 +5,7 @@
 # The intended differences from earlier releases. An entry covers its `kinds`, beside the release `from` and older ones,
 # if all of its conditions hold:
 #   commands, options, says  a task of the checkout, and a pattern for what it has printed
+#   after                    a pattern for what any task of the run has printed
 #   shows, along_with        patterns for the line of this difference, and for that of any in the same run
 #   traits, release_was      words for the cluster and the login, and a pattern for why the release was wrong
 # `page` is a phrase under "From <release>" in docs/docsite/rst/updating.rst.
@@ -17,6 +18,14 @@ end of maintenance mode gives failback back:
   commands: [node_maintenance]
   shows: '^of |is on pve1, not|^HA failback of \d+ is 1, not 0'
   along_with: 'HA failback of \d+ is 1, not 0'
+
+the way home is checked before failback is given back:
+  from: 1.9.0
+  harm: HA migrates a guest to a node that cannot run it.
+  page: checks their way home first
+  kinds: [logins]
+  commands: [node_maintenance]
+  after: has turned off the failback
 
 partners are followed:
   from: 1.9.0
@@ -59,7 +68,7 @@ an option does not work for one guest of a list:
   page: If an option does not work for one guest of a selection, none is migrated
   kinds: [places, settings, key]
   commands: [migrate]
-  says: 'guests did not migrate: .*(was not tried, because|the HA manager ignores)'
+  says: 'guests did not migrate: .*(was not tried, because|the HA manager ignores|containers cannot migrate live)'
   shows: '^(?!the result)|lacks guests\[\]\.failure\.seen_at'
 
 link speeds are read:
@@ -70,6 +79,22 @@ link speeds are read:
   commands: [migrate]
   traits: [ha]
   shows: "^migrate logs in to \\['pve.', 'pve.'\\]"
+
+link speeds are read before an option is refused:
+  from: 1.8.0
+  harm: The same. One reading serves all checks of a task.
+  page: read the speed of the links by SSH
+  kinds: [logins]
+  commands: [migrate]
+  says: the HA manager ignores
+
+first copies of other jobs count:
+  from: 1.8.0
+  harm: A loop of replicas fills the pool.
+  page: It refuses a replica that cannot fit beside them
+  kinds: [fails]
+  commands: [replication_job]
+  shows: 'and the new replicas before it \(replica-space\)'
 
 preflight reads what a run would read:
   from: 1.8.0

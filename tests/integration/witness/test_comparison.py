@@ -95,6 +95,7 @@ def test_keys_that_are_data_are_left_out():
         ({"says": "space"}, "1.8.0", False),
         ({"shows": "space"}, "1.8.0", False),
         ({"along_with": "space"}, "1.8.0", False),
+        ({"after": "space"}, "1.8.0", False),
         ({"options": {"mode": "offline"}}, "1.8.0", False),
         ({"traits": ["ha", "balancer"]}, "1.8.0", False),
         ({"release_was": "off"}, "1.8.0", False),
@@ -109,7 +110,7 @@ def test_an_entry_only_covers_what_meets_each_of_its_conditions(change, release,
 @pytest.mark.parametrize("name", intended())
 def test_an_intended_difference_is_narrow_and_on_the_page(name):
     entry = intended()[name]
-    conditions = {"says", "shows", "along_with", "options", "traits", "release_was"}
+    conditions = {"says", "after", "shows", "along_with", "options", "traits", "release_was"}
     assert entry.keys() - conditions == {"from", "kinds", "commands", "harm", "page"}
     assert entry.keys() & conditions and set(entry["kinds"]) <= set(KINDS)
     page = (CHECKOUT / "docs/docsite/rst/updating.rst").read_text(encoding="utf-8")
