@@ -82,7 +82,7 @@ CHANGED = (
     ("6/maintenance", "places: 100 is on pve2, not pve1"),
     ("38/call", "fails: * mode is offline*"),
     ("57/drain", "shutdowns: of * 110, *"),
-    ("11/call", "logins: preflight logs in to *"),
+    ("36/call", "logins: migrate logs in to *"),
     ("1/drain", "key: the result of drain lacks failure.plan"),
 )
 """Runs in which release 1.9.0 differs from 1.8.0 without intent, with the line that shows it."""

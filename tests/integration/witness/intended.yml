@@ -78,7 +78,8 @@ link speeds are read:
   kinds: [logins]
   commands: [migrate]
   traits: [ha]
-  shows: "^migrate logs in to \\['pve.', 'pve.'\\]"
+  # No node twice: a loop must not repeat its logins.
+  shows: '^(?![^\]]*(pve\d)[^\]]*\1)'
 
 link speeds are read before an option is refused:
   from: 1.8.0
