@@ -7,8 +7,8 @@ argument_specs:
     version_added: 1.0.0
     author: pve.mobility contributors (@pve-mobility)
     description:
-      - Checks that every node has exactly one address in the network, that it is not the corosync link, that the MTU is
-        the same everywhere and that links are fast enough. Then sets the type, network and bandwidth limits.
+      - Checks that every node has exactly one address in the network, that it is not corosync's link 0, and that links are
+        fast enough. Unequal MTUs cause a warning. Then sets the type, network and bandwidth limits.
       - V(insecure) requires O(migration_network_isolated). The role shows the measured rates with it.
       - Changes to datacenter.cfg are always shown, even without C(--diff).
       - The role logs in through the inventory. It needs no credentials if Ansible is root on the nodes, directly or with

@@ -10,7 +10,8 @@ argument_specs:
       - Checks the cluster, plans the order of nodes and every migration, shows the plan and asks. Then it drains, upgrades,
         reboots and verifies one node after the other, or several at once. A node that is not proven healthy stays out of
         service. Run it again, on any controller, to resume.
-      - A node is rebooted only when new software would not run otherwise, and never when a guest runs on it.
+      - A node is rebooted only when new software would not run otherwise. Its guests migrate first. With
+        O(rolling_upgrade_pinned=auto) or O(rolling_upgrade_stay), guests that stay are shut down for the reboot.
       - The role logs in through the inventory. It needs no credentials if Ansible is root on the nodes, directly or with
         C(become). Run the play on the nodes, list them in the group C(pve_nodes), or name one in C(pve_api_host).
       - To use an API token instead, set it in the environment, in variables such as C(pve_api_token_id), or in C(module_defaults)
@@ -52,8 +53,8 @@ argument_specs:
       rolling_upgrade_nodes:
         description:
           - The only nodes to upgrade; empty for all that are online and need it.
-          - If it is empty, a play for nodes upgrades those that enter the role. A play for a single node upgrades its cluster.
-            See R(the rules, ansible_collections.pve.mobility.docsite.rolling_upgrade.own_play).
+          - If it is empty, a play for nodes upgrades those for which the role runs. A play for a single node upgrades the
+            whole cluster. See R(the rules, ansible_collections.pve.mobility.docsite.rolling_upgrade.own_play).
         type: list
         elements: str
         default: []

@@ -7,8 +7,8 @@ argument_specs:
     version_added: 1.0.0
     author: pve.mobility contributors (@pve-mobility)
     description:
-      - Checks that each storage of the standard uses the same dataset on every node, and that pools are healthy and not
-        full. It repairs what is safe, and lists which disks to move.
+      - Checks that each storage of the standard uses the same dataset on every node, and that pools are healthy. A full
+        pool only causes a warning. It repairs what is safe, and lists which disks to move.
       - It never takes a storage from a guest. It only moves disks and removes storage IDs with O(zfs_storage_move_disks).
       - The role logs in through the inventory. It needs no credentials if Ansible is root on the nodes, directly or with
         C(become). Run the play on the nodes, list them in the group C(pve_nodes), or name one in C(pve_api_host).
