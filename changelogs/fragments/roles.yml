@@ -5,7 +5,7 @@ bugfixes:
   - roles - a refusal has ``failure.plan`` and ``failure.diff`` again, as in 1.8.0. A ``rescue`` that read them failed.
   - rolling_upgrade - a condition that leaves one node upgrades only that node, and warns. It upgraded the whole cluster, including
     the skipped nodes.
-  - rolling_upgrade, drain_node - if several nodes enter the role, a hook runs on the node that it is for. It ran on any of them.
+  - rolling_upgrade, drain_node - if the role runs for several nodes, a hook runs on the node that it is for. It ran on any of them.
   - rolling_upgrade, drain_node - run ``after_drain`` and write the report in a play that has ``max_fail_percentage`` with
     ``any_errors_fatal`` or ``run_once``.
   - roles - fail with ``--start-at-task`` in the middle of a role, and name the task to start at. The role was skipped, and the play
@@ -21,5 +21,5 @@ minor_changes:
     of guests as code.
   - zfs_storage_info - return the nodes that could not be checked in ``offline``.
 deprecated_features:
-  - rolling_upgrade - a condition ``inventory_hostname == …`` that only lets the first node enter the role will no longer upgrade
+  - rolling_upgrade - a condition ``inventory_hostname == …`` that runs the role only for the first node will no longer upgrade
     the whole cluster in version 2.0.0. Use ``run_once`` or ``rolling_upgrade_nodes``.
