@@ -9,7 +9,9 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.common.quantity import format_size
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.progress import line
-from tests.helpers.by_token import succeeds, task
+from tests.helpers import by_token
+from tests.helpers.as_user import grant
+from tests.helpers.by_token import sh, succeeds, task
 from tests.helpers.client import Lab
 from tests.helpers.ha_rules import places, tasks
 from tests.helpers.upgrade_job import Job
@@ -123,6 +125,50 @@ def test_the_lock_of_a_local_migration_is_to_be_removed():
     lab.advance(400)
     message = task(lab, "migrate", guest="200", target="pve2")["msg"]
     assert "pct unlock 200" in message and "another cluster" not in message
+
+
+def test_a_token_that_only_sees_its_own_tasks_is_warned_of_another_cluster():
+    lab = containers(faults=[{"task": "vzmigrate", "phase": "disks", "effect": {"fail": "no space"}}])
+    rights = [("/vms", "VM.Audit"), ("/vms", "VM.Migrate"), ("/storage", "Datastore.Audit")]
+    rights.append(("/storage", "Datastore.AllocateSpace"))
+    lab.post("/nodes/pve1/lxc/200/status/stop", {})
+    lab.advance(60)
+    with mock.patch.object(by_token, "token_for", lambda *_: grant(lab, rights)):
+        assert task(lab, "migrate", guest="200", target="pve2", features=["everyday"])["failed"]
+        assert len(tasks(lab, "vzmigrate")) == 1
+        lab.cluster.set_lock(lab.cluster.guest(200), "migrate")
+        lab.advance(60)
+        assert "another cluster" in task(lab, "migrate", guest="200", target="pve2", features=["everyday"])["msg"]
+
+
+def test_a_container_that_was_off_when_its_source_died_is_started_by_the_return():
+    lab = containers(datacenter={"bwlimit": {"migration": 50_000}})
+    node, access = lab.cluster.nodes["pve1"], {**ACCESS, "api_host": ["pve2", "pve3"], "node": "pve1"}
+    died = []
+
+    def cut_power():
+        if not died and any(lab.cluster.engine.now - move.starttime > 20 for move in tasks(lab, "vzmigrate")):
+            died.append(lab.now)
+            lab.cluster.power_off(node)
+
+    lab.cluster.engine.every(1, cut_power)
+    with connected(lab):
+        assert run_task("drain", access | {"exclude": ["201"]})["failed"]
+        lab.cluster.power_on(node)
+        lab.advance(400)
+        sh(lab, "pve1", "pct unlock 200")
+        lab.advance(30)
+        run_task("drain", access | {"exclude": ["201"]})
+        run_task("drain", access | {"state": "returned"})
+    assert places(lab).get(200) == "pve1"
+
+
+@pytest.mark.parametrize("call", CALLS)
+def test_the_limits_of_storages_replace_that_of_the_datacenter(call):
+    module, given = CALLS[call]
+    lab = containers({"bwlimit": "default=500000"}, datacenter={"bwlimit": {"default": 100}})
+    lab.put("/storage/fast", {"bwlimit": "default=500000"})
+    assert succeeds(lab, module, **given)["warnings"] == []
 
 
 def test_a_limit_below_one_mebibyte_is_not_zero():

@@ -8,6 +8,8 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.progress import line
+from tests.helpers import by_token
+from tests.helpers.as_user import grant
 from tests.helpers.by_action import action
 from tests.helpers.by_token import succeeds, task
 from tests.helpers.client import Lab
@@ -145,3 +147,17 @@ def test_a_group_whose_target_dies_holds_its_slots_and_is_tried_again_as_one(fea
     good = sorted(move.id for move in tasks(lab, "qmigrate") if move.exitstatus == "OK")
     assert died and good == ["100", "101", "200", "201"]
     assert most_at_once(lab.cluster, lambda item: item.node) == 2
+
+
+@pytest.mark.parametrize("named", ["100", "200"])
+def test_a_failed_start_is_not_blamed_on_the_rule(named):
+    message = task(pairs(1, faults=NO_START), "migrate", guest=named, target="pve2", **TOKEN)["msg"]
+    assert "did not start on pve2" in message, message
+
+
+def test_a_guest_at_its_target_needs_no_right_to_read_the_rules():
+    lab = pairs(2, leader=BIG)
+    lab.post("/cluster/ha/resources/vm:101/migrate", {"node": "pve3"})
+    lab.advance(25)
+    with mock.patch.object(by_token, "token_for", lambda *_: grant(lab, [("/vms", "VM.Audit")])):
+        assert not succeeds(lab, "migrate", guest="100", target="pve1", **TOKEN)["changed"]

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 
 from ...api import read
-from ...api.errors import MobilityError, TransientError
+from ...api.errors import MobilityError, PermissionDenied, TransientError
 from ...api.session import Session
 from ...api.task_list import MIGRATIONS, cluster_tasks
 from ...checks.finding import Finding
@@ -183,7 +183,12 @@ class _Batch:
         may_be_late = any(guest.vmid in named for guest in managed) and not all(map(shows_no_move, managed))
         if len(managed) < 2 or not (will_migrate or may_be_late):
             return Partners()
-        rules = self.session.retry(partial(read.ha_rules, self.session))
+        try:
+            rules = self.session.retry(partial(read.ha_rules, self.session))
+        except PermissionDenied:
+            if will_migrate:
+                raise
+            return Partners()
         return find_partners(rules, managed, named, self.pending, self.request.targets)
 
     def _is_settled(self, guest: Guest, seen: Resources) -> bool:

@@ -451,6 +451,9 @@ class StepMoves:
         for entry, why in self.dead_sources.lost_moves():
             if self.group.items.pop(entry.move.id, None):
                 self.gate.claims.drop(entry.move.guest)
+            handle = entry.handle
+            if handle and handle["was_running"] and not handle["ha"] and entry.move.mode is Mode.RESTART:
+                self._record_owed_start(entry)
             self._give_up(entry, why)
 
     # ------------------------------------------------------------ beginning

@@ -11,6 +11,7 @@ from ...api.task_list import MIGRATIONS, guest_history
 from ...checks.locks import stale_lock_remedy
 from ...common.ignoring import ignoring
 from ...model.cluster.resources import Guest
+from ..rights import read_rights
 
 
 def read_stale_lock_remedy(session: Session, guest: Guest) -> str:
@@ -24,6 +25,9 @@ def _was_local(session: Session, guest: Guest) -> bool:
     A migration to another cluster opens its tunnel before it locks the guest.
     """
     with ignoring(ApiError):
+        # Without this privilege, the node only lists the account's own tasks.
+        if not read_rights(session).may(f"/nodes/{guest.node}", "Sys.Audit"):
+            return False
         moves = guest_history(session, guest.vmid, guest.node).of_type(*MIGRATIONS).newest_first()
         last = next(iter(moves), None)
         if last is not None and not last.good:

@@ -10,6 +10,7 @@ from typing import Any
 
 from ...api import read, tasks
 from ...api.errors import ApiError, Blocked, Lost, MobilityError, NodeUnreachable, TaskFailed, TimedOut
+from ...api.task_list import STARTS, guest_history
 from ...api.upid import Upid
 from ...checks.condition import stranded_finding
 from ...common.codec import serialize
@@ -266,6 +267,12 @@ def _explain_ha_override(follower: MoveObserver, node: str) -> str:
     moving = follower.moving
     if not node:
         return ""
+    direction = "back" if node == moving.source else "on"
+    with ignoring(ApiError):
+        starts = guest_history(follower.session, moving.vmid, moving.target).of_type(*STARTS).since(moving.since)
+        if failed := next((start for start in starts if start.bad), None):
+            why = f"it did not start on {moving.target} ({failed.exitstatus})"
+            return f"{why}, so the HA manager migrated it {direction} to {node}"
     rules = []
     with ignoring(ApiError):
         rules = [rule for rule in rules_applied_to(moving.sid, read.ha_rules(follower.session)) if rule.active]
@@ -273,7 +280,6 @@ def _explain_ha_override(follower: MoveObserver, node: str) -> str:
     found = [rule for rule in rules if rule.prefers(node, moving.target)] or rules
     names = [f"HA group {rule.id}" if rule.group else f"HA rule {rule.id}" for rule in found]
     cause = f"because of {' and '.join(names)}" if names else f"({_WHY_OVERRULED})"
-    direction = "back" if node == moving.source else "on"
     return f"the HA manager migrated it {direction} to {node} {cause}"
 
 

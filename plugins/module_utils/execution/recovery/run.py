@@ -129,7 +129,7 @@ def _run_recovery(
         except MobilityError as error:
             if isinstance(error, ApiError | Lost) and jobs and request.state == "recovered" and node in state.offline:
                 error.message += f" Keep {node} off until this succeeds: replication may overwrite what it wrote last."
-            if (recovery.result.changed or recovery.result.guests) and not check:
+            if (recovery.result.changed or isinstance(error, ApiError)) and not check:
                 changed = recovery.result.changed or bool(error.details.get("changed"))
                 error.details |= {"changed": changed, "guests": recovery.result.as_dict(check)["guests"]}
             raise

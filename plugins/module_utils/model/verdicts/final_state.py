@@ -246,7 +246,7 @@ def describe_failed_guests(ends: Iterable[GuestEnd]) -> str:
     more = f" {format_short_list(labels, MOST_NAMED)} failed too." if others else ""
     remedy = f"Find the cause on {first.guest.node}, and see pve.mobility.status."
     if first.end is End.ELSEWHERE:
-        remedy = "Turn off ha-auto-rebalance for it, or give it an HA rule, and run this again."
+        remedy = "If HA's balancer did that, turn off ha-auto-rebalance for it. Then run this again."
     return f"{first.sentence}.{more} {remedy}{start_instructions(failed)}"
 
 

@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from statistics import median
@@ -77,6 +78,7 @@ class Rates:
     :ivar rate: bytes a second of one move.
     :ivar link: bytes a second of all moves from or to a node.
     :ivar workers: the number of moves that the HA resource manager of a node carries out at once.
+    :ivar unlimited: ``rate`` without the datacenter's bandwidth limit.
     :ivar fixed_s: the seconds that a move takes besides copying, for each mode in which the cluster has seen a move.
     """
 
@@ -85,6 +87,7 @@ class Rates:
     observed: bool
     downtime_ms: float
     workers: int
+    unlimited: float
     fixed_s: Mapping[Mode, float] = field(default_factory=dict)
 
     @classmethod
@@ -102,6 +105,7 @@ class Rates:
             rate = link = (mbit or _ASSUMED_MBIT) * 125_000
             if state.options is None or state.options.migration_type == "secure":
                 rate = min(rate, _ENCRYPTED)
+        unlimited = rate
         if state.options is not None:
             rate = min(rate, limit_for("migration", state.options.bwlimit))
         return cls(
@@ -110,6 +114,7 @@ class Rates:
             observed,
             downtime_ms=median_of_known(move.downtime_ms for move in state.history) or _LIVE_DOWNTIME_MS,
             workers=max(1, state.options.max_workers if state.options is not None else 4),
+            unlimited=unlimited,
             fixed_s=_fixed_costs(state, rate),
         )
 
@@ -158,12 +163,15 @@ def _limiting_storages(facts: MoveFacts, volume: VolumeTransfer) -> list[Storage
     return [storage for storage in (volume.storage, facts.state.storage(volume.to)) if storage is not None]
 
 
-def _transfers(facts: MoveFacts, rate: float) -> Iterator[tuple[int, float]]:
-    """Yield the bytes and the rate of each full copy of a disk, then of the memory."""
+def _transfers(facts: MoveFacts, rate: float, unlimited: float) -> Iterator[tuple[int, float]]:
+    """Yield the bytes and the rate of each full copy of a disk, then of the memory.
+
+    :param unlimited: the rate without the datacenter's limit, which the limits of storages replace.
+    """
     for volume in facts.volumes:
         if volume.full_copy:
-            limits = [limit_for("migration", storage.bwlimit) for storage in _limiting_storages(facts, volume)]
-            yield volume.full_copy, min([rate, *limits])
+            limit = lowest_limit("migration", facts.state.options, _limiting_storages(facts, volume))
+            yield volume.full_copy, min(unlimited, limit.rate)
     if facts.live:
         if facts.config is not None and facts.config.migrate_speed > 0:
             rate = min(rate, facts.config.migrate_speed * MIB)
@@ -180,12 +188,14 @@ def estimate_move(facts: MoveFacts, rates: Rates) -> Estimate:
     disks = sum(volume.full_copy for volume in facts.volumes)
     # The HA manager ignores the option bwlimit.
     of_task = None if facts.managed else facts.bwlimit
-    rate = min(rates.rate, of_task * 1024) if of_task else rates.rate
-    storages = (storage for volume in facts.volumes for storage in _limiting_storages(facts, volume))
-    limit = lowest_limit("migration", facts.state.options, storages, of_task).behind(rate)
-    parts = list(_transfers(facts, rate))
+    most = of_task * 1024 if of_task else math.inf
+    rate = min(rates.rate, most)
+    parts = list(_transfers(facts, rate, min(rates.unlimited, most)))
     sent = sum(size for size, _part_rate in parts)
-    if any(size and part_rate < rate for size, part_rate in parts):
+    fastest = max((part_rate for _size, part_rate in parts), default=rate)
+    storages = (storage for volume in facts.volumes for storage in _limiting_storages(facts, volume))
+    limit = lowest_limit("migration", facts.state.options, storages, of_task).behind(max(rate, fastest))
+    if any(size and part_rate != rate for size, part_rate in parts):
         rate = sent / sum(size / part_rate for size, part_rate in parts)
     overhead = 2 * rates.overhead_seconds(facts.mode, any(volume.replica for volume in facts.volumes))
     overhead += seen_shutdown_s(facts)

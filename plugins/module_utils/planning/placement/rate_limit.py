@@ -37,9 +37,11 @@ def limit_for(kind: str, limits: Mapping[str, float]) -> float:
 def lowest_limit(
     kind: str, options: ClusterOptions | None, storages: Iterable[Storage] = (), of_task_kib: float | None = None
 ) -> RateLimit:
-    """Return the lowest limit for an operation of this kind: ``migration`` or ``move``."""
-    limits = [RateLimit((of_task_kib or math.inf) * 1024, "of the task")]
-    if options is not None:
+    """Return the lowest limit for an operation of this kind: ``migration`` or ``move``.
+
+    The datacenter's limit only holds for a storage without one of its own. A privileged task may exceed both.
+    """
+    limits = [RateLimit(limit_for(kind, storage.bwlimit), f"of storage {storage.id}") for storage in storages]
+    if options is not None and (not limits or max(limits).rate == math.inf):
         limits.append(RateLimit(limit_for(kind, options.bwlimit), "in the datacenter options"))
-    limits += [RateLimit(limit_for(kind, storage.bwlimit), f"of storage {storage.id}") for storage in storages]
-    return min(limits)
+    return min([*limits, RateLimit((of_task_kib or math.inf) * 1024, "of the task")])

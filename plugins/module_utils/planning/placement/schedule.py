@@ -196,8 +196,8 @@ class _Schedule:
         out = Counter(item.job.source for item in copying)
         into = Counter(item.job.target for item in copying)
         for item in copying:
-            link = self.rates.link
-            item.rate = min(self.rates.rate, item.job.limit, link / out[item.job.source], link / into[item.job.target])
+            link, most = self.rates.link, min(self.rates.unlimited, item.job.limit)
+            item.rate = min(most, link / out[item.job.source], link / into[item.job.target])
             item.until = self.now + max(0.0, item.left) / item.rate
 
     def _end(self, item: _Running) -> None:
