@@ -122,7 +122,7 @@ def _result_of_work(spec: Spec, work: Work, call: Call) -> dict[str, Any]:
     except BUGS as bug:
         return bug_result(bug, session.written)
     if session.written.warnings:
-        result["warnings"] = list(dict.fromkeys([*session.written.warnings, *result.get("warnings", ())]))
+        result["warnings"] = list(dict.fromkeys([*result.get("warnings", ()), *session.written.warnings]))
     # A module that works on several guests returns its failure, and counts work that continues as a change.
     return with_changes(result, session.written, refusal=True) if result.get("failed") else result
 

@@ -35,9 +35,9 @@ def start(guests, rules=None, release=9.3, **more):
     return lab
 
 
-def role(lab, state, maintenance=None, **options):
+def role(lab, state, maintenance=None, node="pve1", **options):
     mode = ModeOptions(wanted=maintenance, timeout=300)
-    result = task(lab, "drain", of_action={"mode": mode}, node="pve1", state=state, **options)
+    result = task(lab, "drain", of_action={"mode": mode}, node=node, state=state, **options)
     lab.advance(120)
     return result
 

@@ -194,3 +194,50 @@ def test_a_role_that_cannot_use_the_mode_pauses_the_balancer_until_the_return():
     assert ["ha-auto-rebalance" in text for text in result["warnings"]] == [True]
     assert not role(lab, "returned").get("failed")
     assert places(lab)[100] == "pve1" and is_balanced(lab)
+
+
+@pytest.mark.parametrize("seconds", [0, 10, 20])
+@pytest.mark.parametrize("failback", [1, 0])
+def test_node_maintenance_lets_the_balancer_reboot_no_vm(failback, seconds):
+    guests = {110: {"memory": "8G"}, 210: CONTAINER | {"memory": "8G", "ha": {"failback": failback}}}
+    guests |= {vmid: {"node": f"pve{2 + vmid % 2}", "ha": False, "memory": "8G"} for vmid in range(120, 124)}
+    lab = drained(guests, {"home": prefers("vm:110"), "pair": together("vm:110,ct:210")}, datacenter=BALANCED)
+    lab.advance(seconds)
+    warnings = end_mode(lab)["warnings"]
+    lab.advance(300)
+    assert tasks(lab, "qmshutdown", "qmstop") == []
+    assert is_balanced(lab) == bool(failback) != any("ha-auto-rebalance" in text for text in warnings)
+    assert not role(lab, "returned").get("failed")
+    assert places(lab)[110] == places(lab)[210] == "pve1" and is_balanced(lab)
+
+
+def test_node_maintenance_gives_failback_back_only_when_the_node_is_there():
+    lab = drained({200: CONTAINER})
+    kill(lab, "pve1", seconds=400)
+    result = task(lab, "node_maintenance", node="pve1", state="inactive", timeout="120s")
+    assert without_failback(lab) == [200] and "failback" in result["warnings"][0]
+    bring_back(lab, "pve1")
+    end_mode(lab)
+    lab.advance(200)
+    assert places(lab) == {200: "pve1"}
+
+
+def test_the_return_of_one_drain_leaves_the_balancer_paused_for_another():
+    guests = {100: {}, 101: {}, 102: {"node": "pve2"}, 103: {"node": "pve2"}}
+    rules = {"one": prefers("vm:100,vm:101"), "two": prefers("vm:102,vm:103", "pve2")}
+    lab = start(guests, rules, datacenter=BALANCED, nodes=["pve1", "pve2", "pve3", "pve4"])
+    for node, staying in (("pve1", "101"), ("pve2", "103")):
+        role(lab, "drained", node=node, exclude=[staying], targets=["pve3", "pve4"], **AUTO)
+    assert any("ha-auto-rebalance" in text for text in role(lab, "returned")["warnings"]) and not is_balanced(lab)
+    role(lab, "returned", node="pve2")
+    role(lab, "returned")
+    assert is_balanced(lab)
+
+
+def test_a_pause_that_was_refused_is_not_named_as_borrowed():
+    nodes = ["pve1", "pve2", "pve3", "pve4"]
+    lab = start({100: {}, 101: {}}, release=9.2, datacenter=BALANCED, nodes=nodes)
+    kill(lab, "pve4", seconds=300)
+    warnings = role(lab, "drained", exclude=["101"], **AUTO)["warnings"]
+    assert is_balanced(lab) and any("could not be paused" in text for text in warnings)
+    assert not any("has turned off" in text and "balancer" in text for text in warnings)

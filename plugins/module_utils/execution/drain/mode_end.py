@@ -37,17 +37,18 @@ def end_mode(
     if not loans:
         return maintenance.run(session, wish, host, check, report)
     # A switch that is refused must change nothing.
-    maintenance.run(session, wish, host, check=True)
-    has_given, warnings = _give_back(session, wish.node, loans, report, check=check)
+    will_wait = maintenance.run(session, wish, host, check=True)["changed"] and wish.wait and not check
+    has_given, warnings = _give_back(session, wish.node, loans, report, check=check, is_last=not will_wait)
     try:
         result = maintenance.run(session, wish, host, check, report)
     except MobilityError:
-        session.written.warnings += warnings
+        session.written.warnings += describe_borrowed(wish.node, _read_loans(session, wish.node))
         raise
     is_unfollowed = has_given and not result["changed"]
-    if warnings and result["changed"] and wish.wait and not check:
-        # Now the node itself is the best one for the guests that HA would have taken to the second best.
-        is_unfollowed, warnings = _give_back(session, wish.node, _read_loans(session, wish.node), report, check=False)
+    if will_wait and (loans := _read_loans(session, wish.node)):
+        # Now the node can be checked, and HA no longer takes the second best node instead.
+        is_unfollowed, warnings = _give_back(session, wish.node, loans, report, check=False, is_last=True)
+        is_unfollowed &= any(loan.kind != BALANCER_OFF for loan in loans)
     if is_unfollowed:
         report.say(f"  HA may now migrate guests back to {wish.node}. This task does not follow them.")
     return result | {"changed": result["changed"] or has_given, "warnings": [*warnings, *result["warnings"]]}
@@ -62,19 +63,26 @@ def _read_loans(session: Session, node: str) -> list[Loan]:
 
 
 def _give_back(
-    session: Session, node: str, loans: Sequence[Loan], report: Report, *, check: bool
+    session: Session, node: str, loans: Sequence[Loan], report: Report, *, check: bool, is_last: bool
 ) -> tuple[bool, list[str]]:
-    """Give back the settings for which that is safe. Return whether there were any, and warnings about the others."""
+    """Give back the settings for which that is safe. Return whether there were any, and warnings about the others.
+
+    :param is_last: whether the task ends after this. Until then, HA's balancer is paused.
+    """
     request = DrainRequest(node)
     try:
         with DrainRecord(session, request) as work:
             way = WayBack(work, request, report, check=check, timed=False)
-            # A node that still boots cannot be checked. The switch stops migrations that keep failing.
-            is_online = find_node(read_resources(session), node).online
-            kept = way.failback_to_keep(partial(why_not_straight_home, node, loans)) if is_online else {}
-            due = [loan for loan in work.ha_loans if loan not in kept]
+            failback = loans_of_kind(work.record, FAILBACK_OFF)
+            if failback and not is_last:
+                way.pause_balancer()
+            kept = dict.fromkeys(failback, f"{node} is not online, so the return of its guests cannot be checked.")
+            if find_node(read_resources(session), node).online:
+                kept = way.failback_to_keep(partial(why_not_straight_home, node, loans))
+            staying = [*kept, *(loans_of_kind(work.record, BALANCER_OFF) if kept or not is_last else ())]
+            due = [loan for loan in work.ha_loans if loan not in staying]
             returns = work.give_back(report, check=check, ending=due)
-            returns.owed += still_owed(work.records, kept)
+            returns.owed += still_owed(work.records, staying)
     except MobilityError as error:
         named = describe_borrowed(node, loans)
         return False, [error.message, *(text for text in named if text not in error.message)]

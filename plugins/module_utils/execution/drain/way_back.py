@@ -104,7 +104,7 @@ class WayBack:
         foreseen = mode.foresee(work.session, wish, host)
         held = self._hold_objected() if foreseen["changed"] else set()
         if held or loans_of_kind(work.record, FAILBACK_OFF):
-            self._pause_balancer()
+            self.pause_balancer()
         if self.check:
             self.switch, work.leaves_maintenance = foreseen, True
             for guest in self.returning:
@@ -166,7 +166,7 @@ class WayBack:
         state = self._read_state(managed)
         return [guest for guest in managed if not starts_in_maintenance(state, guest, self.request.policy.judge.accept)]
 
-    def _pause_balancer(self) -> None:
+    def pause_balancer(self) -> None:
         """Keep the balancer from taking the guests home that lack their failback. It reboots a container's partners."""
         work = self.work
         if self.check:

@@ -33,8 +33,13 @@ def pause_balancer(lender: Lender, wanted: Collection[str] = BALANCER_KEYS) -> l
     crs, write = _open_crs(lender)
     keys = [key for key in wanted if parse_bool(crs.get(key))]
     if keys:
-        lender.record(Loan(BALANCER_OFF, key) for key in keys)
-        write(crs | dict.fromkeys(keys, "0"))
+        loans = [Loan(BALANCER_OFF, key) for key in keys]
+        lender.record(loans)
+        try:
+            write(crs | dict.fromkeys(keys, "0"))
+        except (Blocked, PermissionDenied, Unsupported):
+            lender.forget(loans)
+            raise
     return keys
 
 
@@ -50,7 +55,7 @@ def pause_auto_rebalance(lender: Lender) -> bool:
         return bool(pause_balancer(lender, [AUTO_REBALANCE]))
     except (Blocked, NodeUnreachable, PermissionDenied, Unsupported) as error:
         warning = f"HA's balancer could not be paused, and may migrate or restart guests: {error.message}"
-        session.written.warnings.append(warning)
+        session.written.warnings.append(f"{warning} Or turn ha-auto-rebalance off yourself, until the work has ended.")
     return False
 
 

@@ -222,6 +222,15 @@ def _away_without_failback(node: str, now: Surroundings) -> list[Guest]:
     return [guest for guest in started if now.drained_from.get((node, guest.vmid), guest.node) != guest.node]
 
 
+def _drained_nodes_to_spare(loan: Loan, now: Surroundings) -> list[str]:
+    """Return the nodes for which a drain's pause of the balancer lasts. Other drains that lack the mode share it."""
+    if loan.work != "drain":
+        return []
+    others = {record.subject for record in now.records if record.kind == "drain"} - {loan.node}
+    exposed = [node.name for node in now.seen.nodes if node.name in others and not node.maintenance]
+    return exposed if now.is_ending else [loan.node, *exposed]
+
+
 class Balancer(LoanKind):
     def is_in_force(self, loan: Loan, now: Surroundings) -> bool:
         # An older API host does not show the key.
@@ -236,8 +245,9 @@ class Balancer(LoanKind):
             return _unproven(exposed[0])
         if (loan.work, loan.subject) == ("upgrade", AUTO_REBALANCE) and not now.is_ending:
             return Objection("it would cross the migrations of the upgrade", "the upgrade has ended")
-        if loan.work == "drain" and not now.is_ending and (away := _away_without_failback(loan.node, now)):
-            return Objection(f"it could migrate {away[0].label} back without any check", "that guest is back")
+        for node in _drained_nodes_to_spare(loan, now):
+            if away := _away_without_failback(node, now):
+                return Objection(f"it could migrate {away[0].label} back without any check", "that guest is back")
         return None
 
     def advice(self, loans: Sequence[Loan], now: Surroundings) -> dict[str, str]:
