@@ -11,7 +11,7 @@ from tests.helpers.client import Lab
 from tests.helpers.wire import scratch
 
 GIB = 2**30
-TO_PVE2 = {"guest": "100", "target": "pve2", "timeout": "0"}
+TO_PVE2 = {"guest": "100", "target": "pve2", "timeout": "0", "rate": "500"}
 SPARSE = {"storage": "tank", "pool": "tank", "sparse": True}
 
 

@@ -16,7 +16,7 @@ TOO_MUCH = "has 15 GiB free, 20 GiB needed for scsi0 of 100 db (small blocks tak
 COMMANDS = {
     "migrate": {"guest": "100", "target": "pve2"},
     "move_disk": {"guest": "100", "disk": "scsi0", "storage": "wide"},
-    "replication_job": {"guest": "100", "target": "pve2"},
+    "replication_job": {"guest": "100", "target": "pve2", "rate": "500"},
     "replication_policy": {"rules": [{"guests": {"vmids": [100]}, "replicas": ["pve1", "pve2"]}]},
     "drain_storage": {"storage": "tank", "targets": ["wide"]},
 }

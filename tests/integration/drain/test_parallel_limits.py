@@ -86,7 +86,8 @@ def test_partners_that_come_back_during_the_drain_leave_again(tmp_path):
 
     def send_back(_number):
         # HA drops a request for a guest whose migration it has not yet seen end.
-        if 102 in migrations(lab) and lab.now > migrations(lab)[102].starttime + 30 and not sent_back:
+        big = migrations(lab).get(102)
+        if big and lab.cluster.engine.now > big.starttime + 30 and not sent_back:
             sent_back.append(lab.post("/cluster/ha/resources/vm:100/migrate", {"node": "pve1"}))
 
     assert drain(lab, tmp_path / "journal", session(lab, send_back), parallel=1, order=[100], timeout=900)["empty"]

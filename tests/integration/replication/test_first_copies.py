@@ -65,7 +65,7 @@ def test_a_copy_that_has_partly_arrived_causes_neither_a_wait_nor_a_warning(stag
     lab.advance(900)
     began = lab.now
     assert lab.get("/nodes/pve1/replication")[0]["pid"]
-    assert replicate(lab, 101)["warnings"] == []
+    assert replicate(lab, 101, rate="500")["warnings"] == []
     assert lab.now - began < 30
 
 
@@ -140,7 +140,7 @@ def test_a_first_copy_that_a_node_failure_has_ended_still_counts(stage, node):
 
 def test_a_token_that_sees_no_data_gets_a_warning(stage):
     lab = stage("200G")
-    results = [replicate(lab, vmid, features=["replication"], shells=False) for vmid in VMIDS]
+    results = [replicate(lab, vmid, rate="500", features=["replication"], shells=False) for vmid in VMIDS]
     assert not any(result.get("failed") for result in results)
     assert not results[0]["warnings"] and "(replica-space)" in results[-1]["warnings"][0]
 

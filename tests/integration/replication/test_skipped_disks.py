@@ -30,7 +30,7 @@ def test_a_job_that_would_copy_no_data_is_refused(more):
 @pytest.mark.parametrize("disk", [COPIED, "shared:2G", "shared:2G,replicate=0"])
 def test_firmware_is_replicated_without_a_word_if_the_target_has_the_boot_disk(disk):
     lab = start(scsi0=disk, cloudinit="local-zfs", **FIRMWARE)
-    result = succeeds(lab, "replication_job", guest="100", target="pve2", wait_for_sync=True)
+    result = succeeds(lab, "replication_job", guest="100", target="pve2", rate="500", wait_for_sync=True)
     assert (result["warnings"], result["jobs"][0]["skipped"]) == ([], [])
     assert succeeds(lab, "replication_info")["worst"] == "ok"
 

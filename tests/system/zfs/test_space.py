@@ -53,7 +53,7 @@ def test_a_replica_with_small_blocks_is_only_created_where_it_fits(real_pools, m
 
     def replicate(node):
         """Return whether the module has found nothing wrong. Then the replica has to arrive."""
-        outcome = call(lab, "replication_job", {"guest": "100", "target": node, "schedule": "5:00"})
+        outcome = call(lab, "replication_job", {"guest": "100", "target": node, "schedule": "5:00", "rate": "500"})
         if outcome.failed or outcome.result["warnings"]:
             return False
         lab.advance(90)

@@ -103,7 +103,7 @@ def run(session: Session, request: PolicyRequest, check: bool = False, report: R
     repairs.prepare(first.resources, first.ready, check=check)
     first = todo = replace(first, plans=repairs.without_endangering_jobs(first.plans))
     taken_away = _loss_warnings(session, request, first, resources, rules)
-    notes = [*unseen, *losses, *taken_away, *job_plan_warnings(first.plans), *_unmatched_rule_warnings(request, first)]
+    notes = [*unseen, *losses, *job_plan_warnings(first.plans), *_unmatched_rule_warnings(request, first), *taken_away]
     session.written.warnings += notes
     done = [change for item in first.ready for change in item.due] if check else []
     failed: list[dict[str, Any]] = []

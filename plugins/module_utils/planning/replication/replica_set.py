@@ -369,13 +369,15 @@ def diff_of_jobs(plans: Iterable[GuestPlan], *, wait: bool = False) -> dict[str,
 def job_plan_warnings(plans: Iterable[GuestPlan]) -> list[str]:
     """Return the warnings about planned jobs, such as those that are held or wait for an offline node."""
     found: list[str] = []
+    risks: list[str] = []
     late: dict[str, list[str]] = {}
     held: dict[str, list[str]] = {}
     for item in plans:
         guest = item.guest
         for job in item.held:
             held.setdefault(holding_recovery_node(job), []).append(job.id)
-        found += [*item.losses, *item.gaps]
+        found += item.gaps
+        risks += item.losses
         if item.replicas and guest.node not in item.replicas:
             found.append(
                 f"{guest.label} runs on {guest.node}, which is not one of its replicas ({', '.join(item.replicas)}):"
@@ -402,7 +404,7 @@ def job_plan_warnings(plans: Iterable[GuestPlan]) -> list[str]:
         found.append(
             f"{why}: its storages could not be checked, and the first copy of {whose} is made when it is back."
         )
-    return found
+    return [*found, *risks]
 
 
 def pending_removal_warning(job: ReplicationJob, node: str) -> str:
