@@ -42,7 +42,16 @@ class ActionModule(WantedAction, ShutdownAction):
                 Display().warning(problem.message)
             else:
                 written.append(path)
+        if self._leaves_the_rest_to_role(result.get("failure") or {}):
+            result = {key: value for key, value in result.items() if key != "trace"} | {"failed": False}
         return result | {"report": written}
+
+    def _leaves_the_rest_to_role(self, failure: dict[str, Any]) -> bool:
+        """Return whether all steps of a role are done. It judges itself what is left, such as a node that is off."""
+        is_of_role = self._vars.get("ansible_role_name") in _HOW_ROLES_ALLOW
+        if not is_of_role or failure.get("kind") != "blocked" or "steps" not in failure:
+            return False
+        return all(step["state"] == "done" for step in failure["steps"])
 
     def work_of(self, module: ModuleType) -> Work:
         how_to_allow = _HOW_ROLES_ALLOW.get(self._vars.get("ansible_role_name", ""), "")
