@@ -20,7 +20,7 @@ from ..plugin_utils.action import ROLES
 from ..plugin_utils.extra_vars import role_variables
 from ..plugin_utils.ignored_variables import ignored_variable_warnings, renamed_options
 from ..plugin_utils.inventory_action import InventoryAction
-from ..plugin_utils.play_keywords import is_in_lockstep, is_run_once, skips_cleanup
+from ..plugin_utils.play_keywords import is_in_lockstep, skips_cleanup
 from ..plugin_utils.role_entries import RoleEntry, note_entry, read_entry
 from ..plugin_utils.run_marks import claim, read_mark
 
@@ -88,7 +88,7 @@ class ActionModule(InventoryAction):
             "leader": leader,
             "call": call,
             "alone": is_alone,
-            "defers_failure": not is_alone and skips_cleanup(self),
+            "defers_failure": skips_cleanup(self),
             "check_mode": bool(self._task.check_mode),
         }
 
@@ -106,7 +106,7 @@ class ActionModule(InventoryAction):
     def _results_of_leader(self, role: str, leader: str) -> dict[str, Any]:
         """Return what the role has registered on the host that has done its work."""
         # run_once hands all results to the other hosts, unless the work had to do without it.
-        if leader == self._host and not (is_run_once(self) and skips_cleanup(self)):
+        if leader == self._host and not (self._task.run_once and skips_cleanup(self)):
             return {}
         # hostvars would also have the user's inventory variables whose names begin like those of the role.
         known = self._task.get_variable_manager()._nonpersistent_fact_cache.get(leader, {})

@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from typing import Any
 
 from ansible.module_utils.parsing.convert_bool import boolean
@@ -32,7 +32,8 @@ def skips_cleanup(action: Action) -> bool:
     ``any_errors_fatal`` and ``run_once`` fail the other hosts at once, and ``max_fail_percentage`` then counts them.
     """
     allowed = action._task.get_play().max_fail_percentage
-    if allowed is None or not (action._task.any_errors_fatal or is_run_once(action)):
+    # Only the task's own keywords count: it does not inherit those of an include_role.
+    if allowed is None or not (action._task.any_errors_fatal or action._task.run_once):
         return False
     batch = len(action._task.get_variable_manager()._inventory.get_hosts())
     return 100 * (batch - 1) > batch * float(str(action._templar.template(allowed)).removesuffix("%"))
@@ -40,24 +41,38 @@ def skips_cleanup(action: Action) -> bool:
 
 def has_host_condition(action: Action) -> bool:
     """Return whether the task has a condition ``inventory_hostname == …``, or anything that has included it."""
-    return any(names_one_host(str(condition)) for part in _with_parents(action) for condition in part.when)
+    parts = list(_with_parents(action))
+    loops = [part for part in parts if getattr(part, "loop", None)]
+    items = {part.loop_control.loop_var if part.loop_control else "item" for part in loops}
+    return any(names_one_host(str(condition), items) for part in parts for condition in part.when)
 
 
-def names_one_host(condition: str) -> bool:
-    """Return whether a condition is only true if ``inventory_hostname`` equals something."""
+def names_one_host(condition: str, items: Container[str] = ()) -> bool:
+    """Return whether a condition is only true if ``inventory_hostname`` equals something.
+
+    :param items: the variables of the loops around it. A comparison with one of them gives each host its own turn.
+    """
     with ignoring(TemplateSyntaxError):
         template = Environment().parse(condition if condition.startswith("{{") else f"{{{{ {condition} }}}}")
-        return any(_compares_hostname(output.nodes[0]) for output in template.find_all(nodes.Output))
+        return any(_compares_hostname(output.nodes[0], items) for output in template.find_all(nodes.Output))
     return False
 
 
-def _compares_hostname(expression: nodes.Node) -> bool:
+def _compares_hostname(expression: nodes.Node, items: Container[str]) -> bool:
     match expression:
         case nodes.And(left=left, right=right):
-            return _compares_hostname(left) or _compares_hostname(right)
+            return _compares_hostname(left, items) or _compares_hostname(right, items)
         case nodes.Compare(expr=left, ops=[nodes.Operand(op="eq", expr=right)]):
-            return nodes.Name("inventory_hostname", "load") in (left, right)
+            names = [_variable_of(left), _variable_of(right)]
+            return "inventory_hostname" in names and not any(name in items for name in names)
     return False
+
+
+def _variable_of(expression: nodes.Node) -> str:
+    """Return ``item`` for ``item`` and ``item.name``; empty for any other kind of expression."""
+    while isinstance(expression, nodes.Getattr):
+        expression = expression.node
+    return expression.name if isinstance(expression, nodes.Name) else ""
 
 
 def _with_parents(action: Action) -> Iterator[Any]:

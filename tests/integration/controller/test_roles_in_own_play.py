@@ -187,6 +187,29 @@ def test_a_host_that_stands_for_its_cluster_keeps_the_hooks_and_cleans_up(site):
 
 
 @pytest.mark.long
+def test_the_last_host_of_a_fatal_play_cleans_up(site):
+    role = hooks_of(site, DRAIN) | {"drain_node_pinned": "stop"}
+    others_end = {"meta": "end_host", "when": "inventory_hostname != 'pve1'"}
+    said = play(site, role, hosts="pve_nodes", any_errors_fatal=True, max_fail_percentage=0, pre_tasks=[others_end])
+    assert said.code and (site.folder / "cleaned").exists(), said.text
+
+
+@pytest.mark.long
+def test_a_rescue_reads_the_refusal_of_a_role_that_is_included_once(site):
+    task = {"include_role": {"name": DRAIN["role"]}, "run_once": True, "vars": {"drain_node_name": "pve1"}}
+    block = {"block": [task], "rescue": [{"debug": {"msg": "KIND {{ ansible_failed_result.failure.kind }}"}}]}
+    assert "KIND blocked" in ok(play(site, None, "--check", hosts="pve_nodes", max_fail_percentage=0, tasks=[block]))
+
+
+@pytest.mark.long
+def test_a_loop_over_some_nodes_upgrades_only_those(site):
+    task = {"include_role": {"name": UPGRADE["role"]}, "loop": ["pve1", "pve2"], "when": "inventory_hostname == item"}
+    variables = {"rolling_upgrade_auto": True, "rolling_upgrade_pinned": "stop"}
+    ok(play(site, None, hosts="pve_nodes", tasks=[task], vars=variables))
+    assert [site.lab.api(f"/nodes/{node}/version")["release"] for node in CLUSTER["nodes"]] == ["9.2", "9.2", "9.1"]
+
+
+@pytest.mark.long
 def test_a_delegated_role_keeps_its_hooks_on_that_host(site):
     role = hooks_of(site, DRAIN) | {"drain_node_pinned": "stop", "delegate_to": "pve2"}
     assert "PVE1 HOOK ON pve2" in play(site, role, hosts="pve_nodes")
@@ -280,3 +303,17 @@ def test_the_standards_do_without_a_node_that_is_off_or_refuse_before_the_first_
         said = ok(play(site, None, roles=[role | {"zfs_storage_accept": ["release-unproven"]}, network]))
         assert "tank was not checked on pve2" in said and "warn   network-unproven" in said
         assert {row["storage"]: row.get("nodes") for row in lab.api("/storage")} == {"tank": None, "new": "pve1"}
+
+
+@pytest.mark.long
+def test_moving_disks_beside_a_node_that_is_off_announces_no_failure(tmp_path):
+    storages = {"tank": {"type": "zfspool", "pool": "tank", "nodes": ["pve1", "pve2"]}}
+    cluster = CLUSTER | {"storages": storages, "zfs_pools": {"tank": {"size": "1T"}}, "guests": {}}
+    role = {"role": "pve.mobility.zfs_storage", "zfs_storage_standard": {"tank": {"pool": "tank"}}}
+    role |= {"zfs_storage_move_disks": True, "zfs_storage_accept": ["release-unproven"]}
+    with running_lab(cluster, speed=60.0) as lab:
+        lab.control("POST", "/node", {"node": "pve2", "action": "power-off"})
+        lab.control("POST", "/advance", {"seconds": 200})
+        said = ok(play(Site(lab, tmp_path), role))
+        assert "tank was not checked on pve2" in said and "Trace of the failure" not in said, said
+        assert "nodes" not in lab.api("/storage/tank")

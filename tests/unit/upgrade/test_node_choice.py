@@ -72,3 +72,10 @@ def test_the_choice_in_a_cluster_of_three(in_play, batch, entered, keywords, cho
 )
 def test_which_conditions_name_one_host(condition, is_once):
     assert names_one_host(condition) is is_once
+
+
+@pytest.mark.parametrize(
+    ("other", "is_once"), [("item", False), ("item.name", False), ("groups[item][0]", True), ("first", True)]
+)
+def test_a_comparison_with_the_item_of_a_loop_gives_each_host_a_turn(other, is_once):
+    assert names_one_host(f"inventory_hostname == {other}", {"item"}) is is_once
