@@ -4,7 +4,7 @@
 bugfixes:
   - roles - a refusal has ``failure.plan`` and ``failure.diff`` again, as in 1.8.0. A ``rescue`` that read them failed.
   - rolling_upgrade - a condition that leaves one node upgrades only that node, and warns. It upgraded the whole cluster, including
-    the skipped nodes.
+    the skipped nodes. So did a loop over some nodes with ``inventory_hostname == item``.
   - rolling_upgrade, drain_node - if the role runs for several nodes, a hook runs on the node that it is for. It ran on any of them.
   - rolling_upgrade, drain_node - run ``after_drain`` and write the report in a play that has ``max_fail_percentage`` with
     ``any_errors_fatal`` or ``run_once``.

@@ -142,14 +142,14 @@ class ActionModule(InventoryAction):
         host = self._vars["inventory_hostname"]
         if choice is NodeChoice.CLUSTER_BY_CONDITION:
             Display().deprecated(
-                f"The condition on inventory_hostname only lets {host} enter the role {ROLE}, which upgrades the whole"
-                f" cluster. Use run_once: true for that, or choose the nodes with {PREFIX}nodes.",
+                f"The condition on inventory_hostname runs the role {ROLE} only for {host}, but the role upgrades the"
+                f" whole cluster. Use run_once: true for that, or choose the nodes with {PREFIX}nodes.",
                 version="2.0.0",
                 collection_name="pve.mobility",
             )
         elif choice is NodeChoice.LAST_NODE:
             self.warn(
-                f"Only {format_short_list(sorted(play.shape.entered))} has entered the role {ROLE}, which leaves out"
+                f"The role {ROLE} only runs for {format_short_list(sorted(play.shape.entered))}, and leaves out"
                 f" {format_short_list(play.left_out, 32)}. To upgrade the whole cluster, use run_once: true instead of"
                 f" a condition, or choose the nodes with {PREFIX}nodes."
             )

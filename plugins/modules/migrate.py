@@ -150,17 +150,21 @@ guests:
   description:
     - With several guests, the return values of each, in the order of O(guest). A failed migration also has C(msg) and
       C(failure).
-  returned: with several guests
+  returned: with several guests, or with a selector
   type: list
   elements: dict
   sample: [{"name": "web1", "changed": true, "moved": true, "source": "pve1", "target": "pve3"}]
-guest: {description: The guest., returned: success, type: dict, sample: {vmid: 104, type: qemu, name: billing-db}}
+guest:
+  description: The guest.
+  returned: success, if the task names one guest
+  type: dict
+  sample: {vmid: 104, type: qemu, name: billing-db}
 partners:
   description:
     - The guests that HA takes along because of a positive resource affinity rule, although the task does not name them.
     - The task waits for them, and fails unless each is on the target in the state that it had. With O(wait=false),
       they are only listed.
-  returned: success
+  returned: success, if the task names one guest
   type: list
   elements: dict
   sample: [{vmid: 200, type: lxc, name: cache, source: pve1, target: pve3, node: pve3, status: running, mode: restart,
@@ -168,87 +172,92 @@ partners:
   version_added: 1.10.0
 ejected:
   description: The ejected ISOs, by drive.
-  returned: success
+  returned: success, if the task names one guest
   type: dict
   sample: {ide2: "local:iso/virtio-win.iso"}
   version_added: 1.4.0
 source:
   description: The node it came from.
-  returned: success
+  returned: success, if the task names one guest
   type: str
   sample: pve1
 target:
   description: The node it was migrated to, or would be.
-  returned: success
+  returned: success, if the task names one guest
   type: str
   sample: pve3
 node:
   description: The node it is on now.
-  returned: success
+  returned: success, if the task names one guest
   type: str
   sample: pve3
 status:
   description: The state of the guest at the end, such as V(running), V(stopped), V(paused) or V(unknown). The task
     fails if a guest that ran is off, halted or unknown then, unless a user has stopped or paused it.
-  returned: success
+  returned: success, if the task names one guest
   type: str
   sample: running
   version_added: 1.2.0
-lock: {description: The lock of the guest at the end., returned: success, type: str, sample: null, version_added: 1.2.0}
+lock:
+  description: The lock of the guest at the end.
+  returned: success, if the task names one guest
+  type: str
+  sample: null
+  version_added: 1.2.0
 seen_at:
   description: Unix time at which the guest's node was asked for that. V(null) if the task has not waited for a
     migration.
-  returned: success
+  returned: success, if the task names one guest
   type: int
   sample: 1798345200
   version_added: 1.2.0
 mode:
   description: The migration mode, V(online), V(restart) or V(offline).
-  returned: success
+  returned: success, if the task names one guest
   type: str
   sample: online
 moved:
   description: Whether it was migrated in this run. False in check mode and if there was nothing to do.
-  returned: success
+  returned: success, if the task names one guest
   type: bool
   sample: true
 adopted:
   description: Whether the migration was already in progress.
-  returned: success
+  returned: success, if the task names one guest
   type: bool
   sample: false
 ha:
   description: Whether the HA manager migrated it.
-  returned: success
+  returned: success, if the task names one guest
   type: bool
   sample: false
 task:
   description: UPID of the task that migrated it. Unknown until it has started.
-  returned: success
+  returned: success, if the task names one guest
   type: str
   sample: "UPID:pve1:00000BB1:0003C646:6B03ABA2:qmigrate:104:automation@pve!mobility:"
 duration_s:
   description: Seconds that the migration took.
-  returned: success
+  returned: success, if the task names one guest
   type: float
   sample: 552.0
 downtime_ms:
   description: Downtime in milliseconds, during which a VM was paused or a container was down. Unknown for offline
     migrations.
-  returned: success
+  returned: success, if the task names one guest
   type: int
   sample: 64
 mirrored:
   description: Whether local or replicated disks were mirrored. The VM was then paused for seconds
     beyond RV(downtime_ms).
-  returned: success
+  returned: success, if the task names one guest
   type: bool
   version_added: 1.6.0
 boot_s:
   description:
     - Seconds from the start of a guest that has restarted until it passed its health check, or its guest agent
       answered. Its clients were without it for RV(downtime_ms) and this time. Unknown if the boot could not be seen.
-  returned: success
+  returned: success, if the task names one guest
   type: int
   sample: 41
   version_added: 1.5.0
@@ -256,18 +265,18 @@ throttled_s:
   description:
     - Seconds for which QEMU slowed the VM's CPUs down, so that its memory could converge.
     - Proxmox VE does not log that, so this is an estimate. V(0) means that the log shows no sign of it.
-  returned: success
+  returned: success, if the task names one guest
   type: int
   sample: 0
   version_added: 1.5.0
 bytes:
   description: Bytes of disks and memory that were copied, according to the log.
-  returned: success
+  returned: success, if the task names one guest
   type: int
   sample: 126701535232
 rate_bytes_s:
   description: Average rate in bytes per second.
-  returned: success
+  returned: success, if the task names one guest
   type: int
   sample: 229531766
 lost:
@@ -300,7 +309,7 @@ findings:
   sample: [{"id": "storage-not-on-target", "severity": "block", "message": "storage tank is disabled on pve3"}]
 follow:
   description: Handle for M(pve.mobility.follow).
-  returned: when O(wait=false) and a migration runs
+  returned: when the task names one guest, O(wait=false), and a migration runs
   type: dict
   sample: {"vmid": 104, "source": "pve1", "target": "pve3"}
 failure:

@@ -79,7 +79,7 @@ class UpgradeTerminal:
         others = [node for node in plan.nodes if node != self.stands_for_cluster]
         if self.stands_for_cluster and others:
             self.report.say(
-                f"{self.stands_for_cluster} stands for its cluster, so this plan covers the other nodes too:"
+                f"{self.stands_for_cluster} runs the role for the whole cluster, so this plan has the other nodes too:"
                 f" {format_short_list(sorted(others), 32)}. To choose the nodes, set rolling_upgrade_nodes.",
                 "yellow",
             )

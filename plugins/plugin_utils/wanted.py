@@ -92,7 +92,7 @@ class WantedAction(InventoryAction):
             if names := [name for name in VARIABLES if name in self._vars["hostvars"][node]]:
                 raise Invalid(
                     f"{format_short_list(names, 2)} {singular_or_plural(names)} set for {node}, but this play runs for"
-                    f" {own}, which stands for the cluster. Move the file from group_vars/pve_nodes.yml to"
+                    f" {own}, on behalf of the whole cluster. Move the file from group_vars/pve_nodes.yml to"
                     f" host_vars/{own}.yml or group_vars/all.yml, or give it with -e @FILE."
                 )
         return {}

@@ -212,7 +212,7 @@ class _Batch:
         state = self._read_shared_state(seen)
         guests = list(self.pending.values())
         selection = SelectedMoves(
-            state, guests, self.request, self.policy, is_single=self.is_single, partners=self.partners
+            state, guests, self.request, policy=self.policy, is_single=self.is_single, partners=self.partners
         )
         for move in selection.plan.moves:
             if move.guest in self.partners.unnamed:

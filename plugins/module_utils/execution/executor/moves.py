@@ -129,7 +129,7 @@ class StepMoves:
         self.casualties = Casualties(self.state, self.view, accepts_deaths=LIVE_MOVES_KILL in self.request.accept)
         self.dead_sources = DeadSources(self.state, self.view)
         self.trial = QemuTrial(self.state, self.view, self.tried_qemu)
-        self.gate = MoveGate(self.state, self.view, self.groups, self.request)
+        self.gate = MoveGate(self.state, self.view, self.groups, request=self.request)
         self.turns = HomeTurns(self.state, self.view, self.groups)
         self.replicas = ReplicaUpdates(
             session=self.session,

@@ -71,7 +71,7 @@ def check_moves(
     elsewhere = (guest for guest in state.guests if guest.node not in nodes)
     partners = find_partners(state.ha_rules, elsewhere, pending, pending, nodes)
     selection = SelectedMoves(
-        state, list(pending.values()), request, policy, is_single=len(guests) == 1, partners=partners
+        state, list(pending.values()), request, policy=policy, is_single=len(guests) == 1, partners=partners
     )
     rates = Rates.of(state, options.thresholds)
     findings, proposals = selection.findings(), []

@@ -113,7 +113,7 @@ class RequestedMoves(StepMoves):
             self.state,
             self.view,
             self.groups,
-            self.request,
+            request=self.request,
             exact=True,
             read_apart=self.read_apart,
             follows=self.follows,
