@@ -253,7 +253,8 @@ def compile_rules(rules: dict[str, Rule], nodes: list[str]) -> tuple[Compiled, l
     joined = bundles({rule.id: rule for rule in kept if rule.type == TOGETHER and rule.affinity == "positive"})
     for _ids, sids in joined:
         for sid in sids:
-            together[sid] = frozenset(sids - {sid})
+            # A rule that joins two bundles is only merged into the first, so a resource can be in both.
+            together[sid] = together.get(sid, frozenset()) | (sids - {sid})
     apart: dict[str, set[str]] = {}
     for rule in kept:
         if rule.type == TOGETHER and rule.affinity == "negative":

@@ -161,3 +161,13 @@ def test_a_guest_at_its_target_needs_no_right_to_read_the_rules():
     lab.advance(25)
     with mock.patch.object(by_token, "token_for", lambda *_: grant(lab, [("/vms", "VM.Audit")])):
         assert not succeeds(lab, "migrate", guest="100", target="pve1", **TOKEN)["changed"]
+
+
+def test_a_rule_that_joins_two_groups_takes_both_along():
+    rules = {"one": together("ct:200,vm:101"), "two": together("vm:100,ct:201"), "both": together("vm:100,vm:101")}
+    lab = pairs(2, ha={"master": "pve1", "rules": rules})
+    assert lab.post("/cluster/ha/resources/vm:100/migrate", {"node": "pve2"})["comigrated-resources"] == [
+        "ct:200",
+        "ct:201",
+        "vm:101",
+    ]

@@ -27,6 +27,15 @@ the way home is checked before failback is given back:
   commands: [node_maintenance]
   after: has turned off the failback
 
+the balancer stays off with a failback:
+  from: 1.9.0
+  harm: The balancer takes the guest home unchecked, and reboots a VM that is kept with a container.
+  page: keeps failback and the balancer off
+  kinds: [settings]
+  commands: [node_maintenance]
+  says: HA must not migrate .* back to
+  shows: '^crs of balancer'
+
 partners are followed:
   from: 1.9.0
   harm: A task succeeds while a partner is on its way, or all groups with a container are down together.
@@ -131,3 +140,22 @@ recovery waits for HA:
   commands: [recover_node]
   traits: [ha]
   options: {powered_off: [pve1]}
+
+a job that cannot be held fails the recovery:
+  from: 1.8.0
+  harm: The run succeeds, and replication overwrites the last data when the node returns.
+  page: it fails if the token may not disable such a job
+  kinds: [fails]
+  commands: [recover_node]
+  shows: 'Datastore.Allocate on /storage \(PUT /cluster/replication/'
+  release_was: 'lost: no volume has'
+
+link speeds are read for the way home:
+  from: 1.8.0
+  harm: A long copy floods the link of corosync without a warning, and HA fences the node.
+  page: read the speed of the links by SSH
+  kinds: [logins]
+  commands: [recover_node]
+  options: {state: returned}
+  traits: [ha, inventory]
+  says: '→ pve1 done'
