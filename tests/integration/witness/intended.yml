@@ -159,3 +159,14 @@ link speeds are read for the way home:
   options: {state: returned}
   traits: [ha, inventory]
   says: '→ pve1 done'
+
+a job that cannot be held comes before a guest that cannot be recovered:
+  from: 1.8.0
+  harm: The failure only names that guest, and replication overwrites the last data of another when the node returns.
+  page: it fails if the token may not disable such a job
+  kinds: [fails, key]
+  commands: [recover_node]
+  traits: ['8.4']
+  says: 'Keep pve1 off until this succeeds|cannot be recovered'
+  along_with: lacks held
+  release_was: cannot be recovered
