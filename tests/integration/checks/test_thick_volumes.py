@@ -11,7 +11,9 @@ from tests.helpers.client import Lab
 from tests.helpers.wire import scratch
 
 GIB = 2**30
-TO_PVE2 = {"guest": "100", "target": "pve2", "timeout": "0", "rate": "500"}
+TO_PVE2 = {"guest": "100", "target": "pve2", "timeout": "0"}
+# Without a rate, a new job also warns of that.
+JOB = TO_PVE2 | {"rate": "500"}
 SPARSE = {"storage": "tank", "pool": "tank", "sparse": True}
 
 
@@ -42,9 +44,9 @@ def refusal(result):
 def test_a_thick_replica_that_fills_its_pool_needs_a_consent(sparse_now, access):
     lab = start(346)
     lab.put("/storage/tank", {"sparse": int(sparse_now)})
-    found = refusal(task(lab, "replication_job", **TO_PVE2, **access))
+    found = refusal(task(lab, "replication_job", **JOB, **access))
     assert ("a reservation is assumed" in found["message"]) is ("shells" in access)
-    succeeds(lab, "replication_job", accept=["space-headroom"], wait_for_sync=True, **TO_PVE2)
+    succeeds(lab, "replication_job", accept=["space-headroom"], wait_for_sync=True, **JOB)
     taken = 346 * GIB - lab.get("/nodes/pve2/storage/tank/status")["avail"]
     assert found["evidence"]["needed"] == pytest.approx(taken, rel=0.01)
 
@@ -53,7 +55,7 @@ def test_a_thick_replica_that_fills_its_pool_needs_a_consent(sparse_now, access)
     ("free", "source", "warnings"), [(356, 900, ["space-headroom"]), (500, 346, ["space-source"]), (500, 500, [])]
 )
 def test_both_pools_keep_their_headroom_or_are_warned_of(free, source, warnings):
-    result = succeeds(start(free, source_gib=source), "replication_job", **TO_PVE2)
+    result = succeeds(start(free, source_gib=source), "replication_job", **JOB)
     assert re.findall(r"\(([\w-]+)\);", " ".join(result["warnings"])) == warnings
 
 
@@ -61,7 +63,7 @@ def test_both_pools_keep_their_headroom_or_are_warned_of(free, source, warnings)
 def test_a_thin_volume_on_a_thick_storage_only_needs_its_data(shells):
     lab = start(346)
     sh(lab, "pve1", "zfs set refreservation=none tank/vm-100-disk-0")
-    assert not succeeds(lab, "replication_job", shells=shells, **TO_PVE2)["warnings"]
+    assert not succeeds(lab, "replication_job", shells=shells, **JOB)["warnings"]
 
 
 @pytest.mark.parametrize(("free", "data", "fills"), [(346, "140G", False), (204, "140G", False), (205, "1G", True)])
@@ -97,5 +99,5 @@ def test_a_node_that_cannot_list_its_volumes_may_have_thick_ones():
 
 
 def test_a_snapshot_that_fits_is_said_to_take_the_headroom():
-    (warning,) = succeeds(start(500, source_gib=346), "replication_job", **TO_PVE2)["warnings"]
+    (warning,) = succeeds(start(500, source_gib=346), "replication_job", **JOB)["warnings"]
     assert "% should stay free" in warning
