@@ -39,7 +39,9 @@ class DeadSources:
         self._looked_at = now
         self._offline_since = {node: self._offline_since.get(node, now) for node in self._read_offline()}
         dead = {node for node, since in self._offline_since.items() if now - since >= DEAD_AFTER_S}
-        for entry in self.state.entries.values() if dead else ():
+        if not dead:
+            return
+        for entry in self.state.entries.values():
             guest = self.view.guest(entry.move.guest)
             if entry.open and guest is not None and guest.node == entry.move.source and guest.node in dead:
                 yield entry, f"{entry.move.label} is on {guest.node}, which does not answer."

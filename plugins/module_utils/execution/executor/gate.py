@@ -149,7 +149,9 @@ class MoveGate:
     def _partners(self, guest: Guest) -> list[Move]:
         """Return the planned moves of the guests that HA takes along."""
         entry = self.state.of_guest(guest.vmid)
-        return [partner.move for partner in self.groups.partners(entry)] if entry is not None else []
+        if entry is None:
+            return []
+        return [partner.move for partner in self.groups.partners(entry)]
 
     def _require_budgets(self, guest: Guest, going: Collection[MoveHandle], others: MovesInFlight) -> None:
         """Raise :class:`MustWait` or :class:`OverBudget` if the move would exceed a budget now."""

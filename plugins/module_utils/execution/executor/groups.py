@@ -75,7 +75,9 @@ class Groups:
 
     def note_request(self, entry: DrainMove, request: MoveHandle) -> None:
         """Expect the partners of a member that is now followed. A second attempt takes those along that had ended."""
-        for partner in self.partners(entry) if request.ha else ():
+        if not request.ha:
+            return
+        for partner in self.partners(entry):
             guest = self.view.guest(partner.move.guest)
             if guest is None or partner.harm or partner.stage in (MOVING, MAINTENANCE):
                 continue

@@ -23,7 +23,10 @@ def why_not_straight_home(node: str, loans: Sequence[Loan], now: Surroundings, g
     targets = now.failback_targets(guest) | replace(now, released=frozenset()).failback_targets(guest)
     if others := sorted(targets - {node}):
         return f"it may choose {format_short_list(others)} instead"
-    for partner in filter(None, map(now.guest, sorted(now.bundle_of(guest.sid) if targets else ()))):
+    if not targets:
+        return ""
+    members = map(now.guest, sorted(now.bundle_of(guest.sid)))
+    for partner in filter(None, members):
         is_borrowed = any((loan.kind, loan.subject) == (FAILBACK_OFF, partner.sid) for loan in loans)
         follows = is_borrowed or fails_back(now.resources.get(partner.sid), now.rules_of(partner))
         if partner.running and partner.node != node and not follows:
