@@ -234,10 +234,11 @@ def test_the_return_of_one_drain_leaves_the_balancer_paused_for_another():
     assert is_balanced(lab)
 
 
-def test_a_pause_that_was_refused_is_not_named_as_borrowed():
+def test_a_pause_that_was_refused_is_not_named_as_borrowed_and_advises_no_accept():
     nodes = ["pve1", "pve2", "pve3", "pve4"]
     lab = start({100: {}, 101: {}}, release=9.2, datacenter=BALANCED, nodes=nodes)
     kill(lab, "pve4", seconds=300)
     warnings = role(lab, "drained", exclude=["101"], **AUTO)["warnings"]
     assert is_balanced(lab) and any("could not be paused" in text for text in warnings)
     assert not any("has turned off" in text and "balancer" in text for text in warnings)
+    assert not any("accept release-unproven" in text for text in warnings)

@@ -49,12 +49,12 @@ class OptionsRequest:
     """The options of ``cluster_options``.
 
     :ivar preflight: ``enforce``, ``warn`` or ``skip``.
-    :ivar accept: findings that do not stop the change.
+    :ivar accept: findings that do not stop the change; None if the user cannot accept any.
     """
 
     wish: WantedOptions
     preflight: str = "enforce"
-    accept: frozenset[str] = frozenset()
+    accept: frozenset[str] | None = frozenset()
 
 
 def from_options(options: Mapping[str, Any]) -> OptionsRequest:
@@ -87,7 +87,7 @@ def run(session: Session, request: OptionsRequest, check: bool = False) -> dict[
     require_privileges(read_rights(host.session), ["cluster_options"], "to write datacenter.cfg")
     versions = refuse_if_keys_would_be_lost(host, DATACENTER, request.accept)
     findings = check_network_change(host.session, change) if request.preflight != "skip" else []
-    refuse_blocking("datacenter.cfg cannot be changed", findings, request.accept, request.preflight)
+    refuse_blocking("datacenter.cfg cannot be changed", findings, request.accept or frozenset(), request.preflight)
     findings += _old_node_findings(request.wish, versions)
     if not check:
         answer = _write(host, answer, change)

@@ -82,7 +82,8 @@ def _open_crs(lender: Lender) -> tuple[dict[str, str], Callable[[dict[str, str]]
 
 def _put_crs(lender: Lender, crs: dict[str, str]) -> None:
     lender.require_ownership()
-    cluster_options.run(lender.session, cluster_options.OptionsRequest(WantedOptions({"crs": crs})))
+    request = cluster_options.OptionsRequest(WantedOptions({"crs": crs}), accept=None)
+    cluster_options.run(lender.session, request)
 
 
 def _newest_node(lender: Lender) -> str:
