@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterator
+from collections.abc import Iterator
 from typing import Any
 
 from ansible.module_utils.parsing.convert_bool import boolean
@@ -14,6 +14,7 @@ from ..module_utils.common.ignoring import ignoring
 from .action import Action
 
 _IN_LOCKSTEP = ("linear", "debug", "mitogen_linear")
+_HOST_LISTS = ("groups", "ansible_play_batch", "ansible_play_hosts", "ansible_play_hosts_all", "play_hosts")
 
 
 def is_in_lockstep(action: Action) -> bool:
@@ -42,37 +43,40 @@ def skips_cleanup(action: Action) -> bool:
 def has_host_condition(action: Action) -> bool:
     """Return whether the task has a condition ``inventory_hostname == …``, or anything that has included it."""
     parts = list(_with_parents(action))
-    loops = [part for part in parts if getattr(part, "loop", None)]
-    items = {part.loop_control.loop_var if part.loop_control else "item" for part in loops}
-    return any(names_one_host(str(condition), items) for part in parts for condition in part.when)
+    in_loop = any(getattr(part, "loop", None) for part in parts)
+    return any(names_one_host(str(condition), in_loop=in_loop) for part in parts for condition in part.when)
 
 
-def names_one_host(condition: str, items: Container[str] = ()) -> bool:
+def names_one_host(condition: str, *, in_loop: bool = False) -> bool:
     """Return whether a condition is only true if ``inventory_hostname`` equals something.
 
-    :param items: the variables of the loops around it. A comparison with one of them gives each host its own turn.
+    :param in_loop: whether a loop is around it. Any variable may then come from the item, and give each host a turn.
     """
     with ignoring(TemplateSyntaxError):
         template = Environment().parse(condition if condition.startswith("{{") else f"{{{{ {condition} }}}}")
-        return any(_compares_hostname(output.nodes[0], items) for output in template.find_all(nodes.Output))
+        for output in template.find_all(nodes.Output):
+            return any(not in_loop or _is_fixed_host(other) for other in _compared_with_hostname(output.nodes[0]))
     return False
 
 
-def _compares_hostname(expression: nodes.Node, items: Container[str]) -> bool:
+def _compared_with_hostname(expression: nodes.Node) -> Iterator[nodes.Node]:
     match expression:
         case nodes.And(left=left, right=right):
-            return _compares_hostname(left, items) or _compares_hostname(right, items)
-        case nodes.Compare(expr=left, ops=[nodes.Operand(op="eq", expr=right)]):
-            names = [_variable_of(left), _variable_of(right)]
-            return "inventory_hostname" in names and not any(name in items for name in names)
-    return False
+            yield from _compared_with_hostname(left)
+            yield from _compared_with_hostname(right)
+        case nodes.Compare(expr=nodes.Name(name="inventory_hostname"), ops=[nodes.Operand(op="eq", expr=other)]):
+            yield other
+        case nodes.Compare(expr=other, ops=[nodes.Operand(op="eq", expr=nodes.Name(name="inventory_hostname"))]):
+            yield other
 
 
-def _variable_of(expression: nodes.Node) -> str:
-    """Return ``item`` for ``item`` and ``item.name``; empty for any other kind of expression."""
-    while isinstance(expression, nodes.Getattr):
-        expression = expression.node
-    return expression.name if isinstance(expression, nodes.Name) else ""
+def _is_fixed_host(expression: nodes.Node) -> bool:
+    """Return whether an expression is a literal name, or the first host of a group or of the play."""
+    match expression:
+        case nodes.Getitem(arg=nodes.Const(value=0)) | nodes.Filter(name="first" | "ansible.builtin.first"):
+            variable = expression.find(nodes.Name)
+            return variable is not None and variable.name in _HOST_LISTS
+    return isinstance(expression, nodes.Const)
 
 
 def _with_parents(action: Action) -> Iterator[Any]:

@@ -75,7 +75,12 @@ def test_which_conditions_name_one_host(condition, is_once):
 
 
 @pytest.mark.parametrize(
-    ("other", "is_once"), [("item", False), ("item.name", False), ("groups[item][0]", True), ("first", True)]
+    "other", ["item", "item.name", "item['name']", "item.name | lower", "item.0", "node", "groups.pve[item]"]
 )
-def test_a_comparison_with_the_item_of_a_loop_gives_each_host_a_turn(other, is_once):
-    assert names_one_host(f"inventory_hostname == {other}", {"item"}) is is_once
+def test_in_a_loop_a_comparison_with_a_variable_gives_each_host_a_turn(other):
+    assert not names_one_host(f"inventory_hostname == {other}", in_loop=True)
+
+
+@pytest.mark.parametrize("other", ["'pve1'", "groups[item][0]", "groups.pve.0", "ansible_play_hosts | sort | first"])
+def test_in_a_loop_a_comparison_with_a_fixed_host_still_says_once(other):
+    assert names_one_host(f"inventory_hostname == {other}", in_loop=True)
