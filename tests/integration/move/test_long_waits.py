@@ -141,7 +141,8 @@ def test_a_token_that_only_sees_its_own_tasks_is_warned_of_another_cluster():
         assert "another cluster" in task(lab, "migrate", guest="200", target="pve2", features=["everyday"])["msg"]
 
 
-def test_a_container_that_was_off_when_its_source_died_is_started_by_the_return():
+@pytest.mark.parametrize("asks_first", [False, True])
+def test_a_container_that_was_off_when_its_source_died_is_started_by_the_return(asks_first):
     lab = containers(datacenter={"bwlimit": {"migration": 50_000}})
     node, access = lab.cluster.nodes["pve1"], {**ACCESS, "api_host": ["pve2", "pve3"], "node": "pve1"}
     died = []
@@ -156,6 +157,8 @@ def test_a_container_that_was_off_when_its_source_died_is_started_by_the_return(
         assert run_task("drain", access | {"exclude": ["201"]})["failed"]
         lab.cluster.power_on(node)
         lab.advance(400)
+        if asks_first:
+            assert "pct unlock 200 on pve1" in run_task("drain", access | {"state": "returned"})["msg"]
         sh(lab, "pve1", "pct unlock 200")
         lab.advance(30)
         run_task("drain", access | {"exclude": ["201"]})

@@ -15,8 +15,9 @@ from ..rights import read_rights
 
 
 def read_stale_lock_remedy(session: Session, guest: Guest) -> str:
-    """Return what to do about a migration lock that no task holds."""
-    return stale_lock_remedy(guest, "migrate", is_local=guest.maybe_moved_away and _was_local(session, guest))
+    """Return what to do about the lock of a move that no task holds."""
+    is_local = guest.maybe_moved_away and _was_local(session, guest)
+    return stale_lock_remedy(guest, guest.lock or "migrate", is_local=is_local)
 
 
 def _was_local(session: Session, guest: Guest) -> bool:
