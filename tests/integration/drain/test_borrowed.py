@@ -46,6 +46,13 @@ def pair_and_slow_starts():
     return drained(guests, rules, datacenter=BALANCED)
 
 
+def drained_pair(failback=1):
+    """The balancer wants the pair on the empty node."""
+    guests = {110: {"memory": "8G"}, 210: CONTAINER | {"memory": "8G", "ha": {"failback": failback}}}
+    guests |= {vmid: {"node": f"pve{2 + vmid % 2}", "ha": False, "memory": "8G"} for vmid in range(120, 124)}
+    return drained(guests, {"home": prefers("vm:110"), "pair": together("vm:110,ct:210")}, datacenter=BALANCED)
+
+
 def end_mode(lab, **options):
     return succeeds(lab, "node_maintenance", node="pve1", state="inactive", **options)
 
@@ -197,13 +204,11 @@ def test_a_role_that_cannot_use_the_mode_pauses_the_balancer_until_the_return():
 
 
 @pytest.mark.parametrize("seconds", [0, 10, 20])
-@pytest.mark.parametrize("failback", [1, 0])
-def test_node_maintenance_lets_the_balancer_reboot_no_vm(failback, seconds):
-    guests = {110: {"memory": "8G"}, 210: CONTAINER | {"memory": "8G", "ha": {"failback": failback}}}
-    guests |= {vmid: {"node": f"pve{2 + vmid % 2}", "ha": False, "memory": "8G"} for vmid in range(120, 124)}
-    lab = drained(guests, {"home": prefers("vm:110"), "pair": together("vm:110,ct:210")}, datacenter=BALANCED)
+@pytest.mark.parametrize(("failback", "wait"), [(1, True), (0, True), (0, False)])
+def test_node_maintenance_lets_the_balancer_reboot_no_vm(failback, wait, seconds):
+    lab = drained_pair(failback)
     lab.advance(seconds)
-    warnings = end_mode(lab)["warnings"]
+    warnings = end_mode(lab, wait=wait)["warnings"]
     lab.advance(300)
     assert tasks(lab, "qmshutdown", "qmstop") == []
     assert is_balanced(lab) == bool(failback) != any("ha-auto-rebalance" in text for text in warnings)
@@ -211,10 +216,35 @@ def test_node_maintenance_lets_the_balancer_reboot_no_vm(failback, seconds):
     assert places(lab)[110] == places(lab)[210] == "pve1" and is_balanced(lab)
 
 
+@pytest.mark.parametrize("seconds", range(200, 230, 5))
+def test_node_maintenance_follows_the_guests_home_to_a_node_that_still_boots(seconds):
+    lab = drained_pair()
+    kill(lab, "pve1", seconds)
+    bring_back(lab, "pve1", 1)
+    result = end_mode(lab)
+    assert sorted(move["vmid"] for move in result["moves"]) == [110, 210] and result["warnings"] == []
+    assert places(lab)[110] == places(lab)[210] == "pve1" and is_balanced(lab)
+    assert tasks(lab, "qmshutdown", "qmstop") == []
+
+
+@pytest.mark.parametrize("seconds", [200, 210, 220])
+def test_failback_gets_its_turn_before_the_balancer_is_resumed(seconds):
+    lab = drained_pair()
+    kill(lab, "pve1", seconds)
+    end_mode(lab, wait=False)
+    bring_back(lab, "pve1")
+    assert not is_balanced(lab) and end_mode(lab)["changed"]
+    lab.advance(300)
+    assert places(lab)[110] == places(lab)[210] == "pve1" and is_balanced(lab)
+    assert tasks(lab, "qmshutdown", "qmstop") == []
+
+
 def test_node_maintenance_gives_failback_back_only_when_the_node_is_there():
     lab = drained({200: CONTAINER})
     kill(lab, "pve1", seconds=400)
+    began = lab.cluster.engine.now
     result = task(lab, "node_maintenance", node="pve1", state="inactive", timeout="120s")
+    assert result["failed"] and lab.cluster.engine.now - began < 150
     assert without_failback(lab) == [200] and "failback" in result["warnings"][0]
     bring_back(lab, "pve1")
     end_mode(lab)
@@ -222,16 +252,20 @@ def test_node_maintenance_gives_failback_back_only_when_the_node_is_there():
     assert places(lab) == {200: "pve1"}
 
 
-def test_the_return_of_one_drain_leaves_the_balancer_paused_for_another():
+@pytest.mark.parametrize("end", ["returned", "abandoned", "node_maintenance"])
+def test_the_last_of_two_drains_resumes_the_balancer(end):
     guests = {100: {}, 101: {}, 102: {"node": "pve2"}, 103: {"node": "pve2"}}
     rules = {"one": prefers("vm:100,vm:101"), "two": prefers("vm:102,vm:103", "pve2")}
     lab = start(guests, rules, datacenter=BALANCED, nodes=["pve1", "pve2", "pve3", "pve4"])
     for node, staying in (("pve1", "101"), ("pve2", "103")):
         role(lab, "drained", node=node, exclude=[staying], targets=["pve3", "pve4"], **AUTO)
     assert any("ha-auto-rebalance" in text for text in role(lab, "returned")["warnings"]) and not is_balanced(lab)
-    role(lab, "returned", node="pve2")
-    role(lab, "returned")
+    if end == "node_maintenance":
+        succeeds(lab, end, node="pve2", state="inactive")
+    else:
+        role(lab, end, node="pve2")
     assert is_balanced(lab)
+    assert "pve1" not in [work["subject"] for work in succeeds(lab, "status_info")["work"]]
 
 
 def test_a_pause_that_was_refused_is_not_named_as_borrowed_and_advises_no_accept():

@@ -54,6 +54,7 @@ from ..power.recorded import guest_row, start_left_off, start_stopped
 from ..rights import hidden_guests_path
 from .borrowed import describe_borrowed
 from .earlier_moves import EarlierMoves, await_earlier_moves
+from .giving_back import give_back_unneeded
 from .prepare import PreparedDrain, prepare_drain, resolve_guests
 from .record import UNPROVEN, DrainRecord, OpenMoves, open_moves
 from .request import DrainRequest
@@ -419,7 +420,7 @@ class DrainRun:
         elif any(entry.move.relaxes for entry in state.entries.values()):
             # If the guests that were to share a node have not moved, their rule need not wait for the return.
             with ignoring(MobilityError):
-                self.work.give_back(self.report)
+                give_back_unneeded(self.work, self.report)
         repairs = self._repair(check=False, but=state.failed_guests)
         leaving = {entry.move.guest for entry in state.entries.values() if entry.stage == MAINTENANCE}
         undone = undo_changes(self.work.require_lease(), self.report, but=() if state.failed_guests else leaving)

@@ -35,13 +35,11 @@ from ...planning.loans.loan import Loan, loans_of_kind
 from ...planning.placement.plan import How, Move, Plan
 from ...work.owner import NotOwner
 from ...work.record import Lease, Records
-from ...work.report import Report
 from ...work.stores import state_folder
 from ..executor.journal import Journal
 from ..executor.state import RunState
 from ..guest.debts import debts_for_departures, review, review_own_record
-from ..loans.failback import may_borrow_failback
-from ..loans.give_back import Returns, give_back, still_owed
+from ..loans.give_back import give_back, still_owed
 from ..loans.lender import Lender
 from ..locate import validated_name
 from ..plan_origin import is_for_cluster
@@ -51,8 +49,6 @@ from .request import DrainRequest
 KIND = "drain"
 UNPROVEN = "failed-proof"
 """The flag of a guest that was shut down, and had failed its proof before."""
-_MAY_STAY_OFF = (FAILBACK_OFF, BALANCER_OFF)
-_SETTINGS = {RULE_DISABLED: "The HA rule", FAILBACK_OFF: "The failback of", BALANCER_OFF: "The option"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -183,23 +179,6 @@ class DrainRecord(ExitStack):
     def released(self) -> list[str]:
         """The node that a return puts back in service, unless other work holds it."""
         return [] if any(self.subject in other.cordoned for other in self.others) else [self.subject]
-
-    def give_back(self, report: Report, *, check: bool = False, ending: Iterable[Loan] | None = None) -> Returns:
-        """Turn HA rules, failback and the balancer on again, where that is safe now.
-
-        :param ending: the loans to give back because the drain is given up, even if HA then migrates guests.
-        """
-        lender = Lender(self.records, None if check else self.require_lease, report)
-        if ending is None:
-            # An account with fewer privileges than that of the drain still brings the guests back.
-            lacks_right = self.ha_loans and not may_borrow_failback(self.session)
-            returns = give_back(lender, self.ha_loans, tolerated=_MAY_STAY_OFF if lacks_right else [BALANCER_OFF])
-        else:
-            returns = give_back(lender, ending, released=self.released, is_ending=True, tolerated=_MAY_STAY_OFF)
-        lender.forget(returns.settled)
-        for loan in returns.given if check else ():
-            report.say(f"  {_SETTINGS[loan.kind]} {loan.subject} will be enabled again")
-        return returns
 
     def describe_loans(self) -> list[str]:
         """Return a sentence for each of HA's settings that is still off."""

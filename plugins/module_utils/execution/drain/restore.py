@@ -27,7 +27,6 @@ from ..executor.journal import Journal
 from ..executor.view import ClusterView
 from ..guest.changes import describe_changes, read_isos, undo_changes
 from ..guest.paused import resume_left_paused
-from ..loans.give_back import still_owed
 from ..loans.ha_rules import rules_to_reenable
 from ..loans.note import hand_over
 from ..locate import find_node, read_resources
@@ -44,6 +43,7 @@ from ..power.recorded import (
 )
 from .drain import DrainRun
 from .earlier_moves import await_earlier_moves
+from .giving_back import give_back_unneeded, leave_to_ha
 from .prepare import planning_snapshots, resolve_guests
 from .record import DrainRecord
 from .request import DrainRequest, ModeOptions
@@ -252,8 +252,7 @@ def _abandon(way: WayBack) -> dict[str, Any]:
     except TaskFailed as error:
         warnings.append(error.message)
     kept = way.failback_to_keep()
-    returns = work.give_back(report, check=check, ending=[loan for loan in work.ha_loans if loan not in kept])
-    returns.owed += still_owed(work.records, kept)
+    returns = leave_to_ha(work, report, check=check, kept=kept)
     warnings += [*dict.fromkeys(kept.values()), *returns.sentences()]
     seen = read_resources(session)
     if record.problem:
@@ -291,7 +290,7 @@ def _return_to_service(
     # A guest that did not start on another node is brought home first.
     later = [] if step == RESTORED or check else [guest.vmid for guest, _home in _guests_away(record, seen)]
     started = _start_stopped_guests(work, seen, report, check, but=later)
-    enabled = bool(work.give_back(report, check=check).given)
+    enabled = bool(give_back_unneeded(work, report, check=check).given)
     modes = _maintenance_in_force(work)
     flags = (*modes, *(loan.flag for loan in work.ha_loans))
     step = record.step if record.data else step
@@ -388,7 +387,7 @@ def _move_back(
 
     def last_writes() -> list[int]:
         so_far["started"] += _start_stopped_guests(work, session.retry(lambda: read_resources(session)), report, check)
-        so_far["changed"] |= bool(work.give_back(report).given or so_far["started"])
+        so_far["changed"] |= bool(give_back_unneeded(work, report).given or so_far["started"])
         return [row["vmid"] for row in so_far["started"]]
 
     result: dict[str, Any] = {"changed": False, "warnings": []}

@@ -14,6 +14,7 @@ from typing import Any
 
 from ...api import read
 from ...api.errors import ApiError, Blocked, MobilityError, TaskFailed, TimedOut
+from ...api.session import Session
 from ...checks.ha_limits import IGNORED, ignored_limits_finding
 from ...common.ignoring import ignoring
 from ...common.quantity import format_short_list, join_with_and
@@ -51,6 +52,14 @@ from .record import DrainRecord
 from .request import DrainRequest, ModeOptions
 
 _POLL = 5.0
+
+
+def node_answers(session: Session, name: str) -> bool:
+    """Return whether a node is online and answers. The list of nodes alone shows a reboot late."""
+    is_listed = find_node(read_resources(session), name).online
+    with ignoring(ApiError):
+        return is_listed and bool(session.get(f"/nodes/{name}/version"))
+    return False
 
 
 @dataclass(slots=True)
@@ -166,27 +175,25 @@ class WayBack:
         state = self._read_state(managed)
         return [guest for guest in managed if not starts_in_maintenance(state, guest, self.request.policy.judge.accept)]
 
-    def pause_balancer(self) -> None:
-        """Keep the balancer from taking the guests home that lack their failback. It reboots a container's partners."""
+    def pause_balancer(self) -> bool:
+        """Keep the balancer from taking the guests home that lack their failback. It reboots a container's partners.
+
+        :return: whether that is a change.
+        """
         work = self.work
         if self.check:
-            if is_auto_rebalancing(work.session):
-                self.report.say("  HA's balancer will be paused until the guests are back")
-        elif pause_auto_rebalance(Lender(work.records, work.require_lease, self.report)):
-            self.report.say("  HA's balancer is paused until the guests are back")
+            changes = is_auto_rebalancing(work.session)
+        else:
+            changes = pause_auto_rebalance(Lender(work.records, work.require_lease, self.report))
+        if changes:
+            self.report.say(f"  HA's balancer {'will be' if self.check else 'is'} paused until the guests are back")
+        return changes
 
     def _await_node(self, mode: ModeOptions) -> None:
         """Wait for a node that reboots. It cannot be checked before."""
         session, name = self.work.session, self.work.subject
         until = session.clock.monotonic() + mode.timeout if mode.timeout else None
-
-        def answers() -> bool:
-            # The list of nodes shows a reboot late.
-            is_listed = find_node(read_resources(session), name).online
-            with ignoring(ApiError):
-                return is_listed and bool(session.get(f"/nodes/{name}/version"))
-            return False
-
+        answers = partial(node_answers, session, name)
         if session.retry(answers):
             return
         if not wait(answers, session.clock, until, _POLL, name):

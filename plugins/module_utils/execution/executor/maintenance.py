@@ -55,6 +55,7 @@ class MaintenanceRequest:
 
     :ivar timeout: the time limit in seconds; 0 for none.
     :ivar timeout_option: the option that sets it.
+    :ivar began: the monotonic time from which it counts, if the caller has waited before.
     :ivar restart_follows: whether to wait also until the HA manager has read the mode, which a node overwrites when it
         shuts down.
     :ivar asked_before: whether an earlier call of the same work has asked for the switch, so that this call may take it
@@ -72,6 +73,7 @@ class MaintenanceRequest:
     wait: bool = True
     timeout: float = 1800.0
     timeout_option: str = "maintenance_timeout"
+    began: float | None = None
     restart_follows: bool = False
     asked_before: bool = False
     accepts_deaths: bool = False
@@ -93,7 +95,7 @@ def run(
     :raises MobilityError: the mode cannot be switched, or not in time; ``services`` in the details says what is in the
         way.
     """
-    began = session.clock.monotonic()
+    began = session.clock.monotonic() if request.began is None else request.began
     until = began + request.timeout if request.timeout else None
     before = _read_initial_state(session, request, until)
     if request.active:

@@ -64,6 +64,12 @@ class Returns:
     def kept(self) -> list[Loan]:
         return [loan for item in self.owed for loan in item.loans]
 
+    def add(self, other: Returns) -> None:
+        self.settled += other.settled
+        self.given += other.given
+        self.owed += other.owed
+        self.errors |= other.errors
+
     def sentences(self, *, with_commands: bool = True) -> list[str]:
         return [text for item in self.owed for text in item.sentences(with_commands=with_commands)]
 
