@@ -14,7 +14,7 @@ from ..module_utils.common.ignoring import ignoring
 from .action import Action
 
 _IN_LOCKSTEP = ("linear", "debug", "mitogen_linear")
-_HOST_LISTS = ("groups", "ansible_play_batch", "ansible_play_hosts", "ansible_play_hosts_all", "play_hosts")
+_PLAY_HOSTS = ("ansible_play_batch", "ansible_play_hosts", "ansible_play_hosts_all", "play_hosts")
 
 
 def is_in_lockstep(action: Action) -> bool:
@@ -73,10 +73,21 @@ def _compared_with_hostname(expression: nodes.Node) -> Iterator[nodes.Node]:
 def _is_fixed_host(expression: nodes.Node) -> bool:
     """Return whether an expression is a literal name, or the first host of a group or of the play."""
     match expression:
-        case nodes.Getitem(arg=nodes.Const(value=0)) | nodes.Filter(name="first" | "ansible.builtin.first"):
-            variable = expression.find(nodes.Name)
-            return variable is not None and variable.name in _HOST_LISTS
+        case nodes.Getitem(node=hosts, arg=nodes.Const(value=0)):
+            return _is_host_list(hosts)
+        case nodes.Filter(name="first" | "ansible.builtin.first"):
+            return _is_host_list(expression.node)
     return isinstance(expression, nodes.Const)
+
+
+def _is_host_list(expression: nodes.Node | None) -> bool:
+    """Return whether an expression is a whole group, or the hosts of the play. A filter with arguments may select."""
+    match expression:
+        case nodes.Getattr(node=nodes.Name(name="groups")) | nodes.Getitem(node=nodes.Name(name="groups")):
+            return True
+        case nodes.Filter(node=hosts, args=[], kwargs=[]):
+            return _is_host_list(hosts)
+    return isinstance(expression, nodes.Name) and expression.name in _PLAY_HOSTS
 
 
 def _with_parents(action: Action) -> Iterator[Any]:

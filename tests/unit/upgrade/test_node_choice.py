@@ -75,7 +75,17 @@ def test_which_conditions_name_one_host(condition, is_once):
 
 
 @pytest.mark.parametrize(
-    "other", ["item", "item.name", "item['name']", "item.name | lower", "item.0", "node", "groups.pve[item]"]
+    "other",
+    [
+        "item",
+        "item.name",
+        "item['name']",
+        "item.name | lower",
+        "item.0",
+        "node",
+        "groups.pve[item]",
+        "groups.pve | select('match', item) | first",
+    ],
 )
 def test_in_a_loop_a_comparison_with_a_variable_gives_each_host_a_turn(other):
     assert not names_one_host(f"inventory_hostname == {other}", in_loop=True)
