@@ -228,15 +228,25 @@ def test_node_maintenance_follows_the_guests_home_to_a_node_that_still_boots(sec
 
 
 @pytest.mark.parametrize("seconds", [200, 210, 220])
-def test_failback_gets_its_turn_before_the_balancer_is_resumed(seconds):
+@pytest.mark.parametrize("booted_s", [1, 300])
+def test_failback_gets_its_turn_before_the_balancer_is_resumed(seconds, booted_s):
     lab = drained_pair()
     kill(lab, "pve1", seconds)
     end_mode(lab, wait=False)
-    bring_back(lab, "pve1")
-    assert not is_balanced(lab) and end_mode(lab)["changed"]
+    bring_back(lab, "pve1", booted_s)
+    assert end_mode(lab)["changed"]
     lab.advance(300)
     assert places(lab)[110] == places(lab)[210] == "pve1" and is_balanced(lab)
     assert tasks(lab, "qmshutdown", "qmstop") == []
+
+
+@pytest.mark.parametrize("by_module", [True, False])
+def test_the_balancer_stays_paused_with_a_failback_that_is_not_given_back(by_module):
+    lab = drained_pair()
+    result = end_mode(lab, features=WITHOUT_HA) if by_module else role(lab, "abandoned", exclude=["210"])
+    lab.advance(300)
+    assert 210 in without_failback(lab) and tasks(lab, "qmshutdown", "qmstop") == []
+    assert not is_balanced(lab) and any("ha-auto-rebalance" in text for text in result["warnings"])
 
 
 def test_node_maintenance_gives_failback_back_only_when_the_node_is_there():

@@ -37,7 +37,7 @@ def leave_to_ha(
 ) -> Returns:
     """Give back all settings but those that are kept, even if HA then migrates guests.
 
-    :param keeps_pause: whether HA's balancer stays paused.
+    :param keeps_pause: whether HA's balancer stays paused even if no failback stays off.
     """
     lender = Lender(work.records, None if check else work.require_lease, report)
 
@@ -49,7 +49,7 @@ def leave_to_ha(
     pauses = loans_of_kind(work.record, BALANCER_OFF)
     returns = end([loan for loan in work.ha_loans if loan not in kept and loan not in pauses])
     returns.owed += still_owed(work.records, kept)
-    if keeps_pause:
+    if keeps_pause or any(loan.kind == FAILBACK_OFF for loan in returns.kept):
         returns.owed += still_owed(work.records, pauses)
         return returns
     if returns.given and not check and (pauses or _pausing_for_others(work)):

@@ -57,41 +57,50 @@ def end_mode(
     loans = _read_loans(session, wish.node)
     if not loans:
         return maintenance.run(session, wish, host, check, report)
+    wish = replace(wish, began=session.clock.monotonic())
+    until = session.clock.monotonic() + (wish.timeout or math.inf)
+    may_wait = wish.wait and not check
     # A switch that is refused must change nothing.
-    will_wait = maintenance.run(session, wish, host, check=True)["changed"] and wish.wait and not check
-    if will_wait and any(loan.kind == FAILBACK_OFF for loan in loans):
-        wish = replace(wish, began=session.clock.monotonic())
-        _await_boot(session, wish)
-    first = last = _give_back(session, wish.node, loans, report, check=check, is_last=not will_wait)
+    awaits_switch = maintenance.run(session, wish, host, check=True)["changed"] and may_wait
+    has_failback = any(loan.kind == FAILBACK_OFF for loan in loans)
+    is_down = may_wait and has_failback and not session.retry(partial(node_answers, session, wish.node))
+    if is_down and awaits_switch:
+        # The switch would wait for the node too.
+        wait(partial(_is_member, session, wish.node), session.clock, until, _POLL, wish.node)
+        _await_services(session, wish.node, until)
+    first = last = _give_back(session, wish.node, loans, report, check=check, is_last=not awaits_switch)
     try:
         result = maintenance.run(session, wish, host, check, report)
     except MobilityError:
         session.written.warnings += describe_borrowed(wish.node, _read_loans(session, wish.node))
         raise
-    if will_wait:
-        # Now HA no longer takes the second best node instead.
+    if is_down and not awaits_switch:
+        _await_services(session, wish.node, until)
+    if is_down or awaits_switch:
+        # Now the node can be checked, and HA no longer takes the second best node instead.
         last = _give_back(session, wish.node, _read_loans(session, wish.node), report, check=False, is_last=True)
     if last.frees_guests and not check:
         report.say(f"  HA may now migrate guests back to {wish.node}. This task does not follow them.")
-    return result | {"changed": result["changed"] or first.changed, "warnings": [*last.warnings, *result["warnings"]]}
+    changed = result["changed"] or first.changed or last.changed
+    return result | {"changed": changed, "warnings": [*last.warnings, *result["warnings"]]}
 
 
-def _await_boot(session: Session, wish: maintenance.MaintenanceRequest) -> None:
-    """Wait for a node that reboots, as the switch would. The way home cannot be checked before."""
+def _is_member(session: Session, node: str) -> bool:
+    return find_node(read_resources(session), node).status != "offline"
+
+
+def _await_services(session: Session, node: str, until: float) -> None:
+    """Wait until a node that has just booted can be checked. Each step leaves half of the time to the switch."""
     clock = session.clock
-    until = clock.monotonic() + (wish.timeout or math.inf)
-    answers = partial(node_answers, session, wish.node)
 
-    def is_member() -> bool:
-        return find_node(read_resources(session), wish.node).status != "offline"
+    def at_most(seconds: float) -> float:
+        return max(0.0, min(seconds, (until - clock.monotonic()) / 2))
 
-    if session.retry(answers) or not wait(is_member, clock, until, _POLL, wish.node):
+    if not session.retry(partial(_is_member, session, node)):
         return
-    # The switch does not need the node's API, so a node on which that is broken must not use up the time.
-    patience = min(_SERVICES_START_S, (until - clock.monotonic()) / 2)
-    if wait(answers, clock, clock.monotonic() + patience, _POLL, wish.node):
+    if wait(partial(node_answers, session, node), clock, clock.monotonic() + at_most(_SERVICES_START_S), _POLL, node):
         # Its storages, and its state in HA, follow.
-        clock.sleep(HA_NOTICES_S)
+        clock.sleep(at_most(HA_NOTICES_S))
 
 
 def _read_loans(session: Session, node: str) -> list[Loan]:
@@ -117,11 +126,10 @@ def _give_back(
             kept = dict.fromkeys(failback, f"{node} is not online, so the return of its guests cannot be checked.")
             if find_node(read_resources(session), node).online:
                 kept = way.failback_to_keep(partial(why_not_straight_home, node, loans))
-            keeps_pause = bool(kept) or not is_last
             has_paused = False
-            if failback and keeps_pause:
+            if kept or (failback and not is_last):
                 has_paused = way.pause_balancer()
-            returns = leave_to_ha(work, report, check=check, kept=kept, keeps_pause=keeps_pause)
+            returns = leave_to_ha(work, report, check=check, kept=kept, keeps_pause=not is_last)
     except MobilityError as error:
         named = describe_borrowed(node, loans)
         return _GivenBack([error.message, *(text for text in named if text not in error.message)])
