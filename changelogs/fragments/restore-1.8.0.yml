@@ -15,3 +15,4 @@ bugfixes:
   - migrate, preflight - predict HA's failback for all partners of the guest, and ignore rivals that HA has as stopped.
   - recover_node - on Proxmox VE 8.4, starts the guests without replication jobs before it fails because the token may not disable a job.
   - drain - the advice to start a guest also names the lock that keeps it from starting.
+  - status - no longer lists a node as in HA maintenance mode after ``node_maintenance`` or ``ha-manager`` has ended the mode.

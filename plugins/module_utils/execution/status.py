@@ -135,7 +135,7 @@ def run(session: Session, host_of: HostOf | None = None, rules: Sequence[WantedR
         step = f"an older version of pve.mobility has noted: {printable_line(comment)}"
         work.append(_work_row(records, WorkRecord("upgrade", step=step), guests) | {"state": "unknown"})
     lines = list(_dead_nodes_first(found, resources))
-    lines += [line for row in work for line in _describe_work(row)]
+    lines += [line for row in work for line in _describe_work(_without_ended_modes(row, resources))]
     lines += notes
     lines += [text for record in everything for text in describe_changes(session, record, resources).values()]
     lines += owed_lines(everything, resources.guests)
@@ -370,6 +370,13 @@ def _resume_command(record: WorkRecord, running: bool) -> str:
         variables.append("take_over=true")
     playbook = _PLAYBOOKS[record.kind].format(record.subject)
     return " -e ".join([f"ansible-playbook pve.mobility.{playbook}", *variables])
+
+
+def _without_ended_modes(row: Mapping[str, Any], resources: Resources) -> dict[str, Any]:
+    """Return the row without the maintenance modes that have been ended outside its work."""
+    in_service = {node.name for node in resources.nodes if node.online and not node.maintenance}
+    flags = [flag for flag in row["flags"] if flag["kind"] != MAINTENANCE_MODE or flag["subject"] not in in_service]
+    return {**row, "flags": flags}
 
 
 def _describe_work(row: Mapping[str, Any]) -> Iterator[str]:

@@ -283,6 +283,24 @@ def test_a_pause_that_was_refused_is_not_named_as_borrowed_and_advises_no_accept
     lab = start({100: {}, 101: {}}, release=9.2, datacenter=BALANCED, nodes=nodes)
     kill(lab, "pve4", seconds=300)
     warnings = role(lab, "drained", exclude=["101"], **AUTO)["warnings"]
-    assert is_balanced(lab) and any("could not be paused" in text for text in warnings)
+    assert is_balanced(lab) and any("cannot be paused" in text for text in warnings)
     assert not any("has turned off" in text and "balancer" in text for text in warnings)
     assert not any("accept release-unproven" in text for text in warnings)
+
+
+def test_no_plan_promises_a_pause_that_will_be_refused():
+    lab = start({100: {}}, release=9.2, datacenter=BALANCED, nodes=["pve1", "pve2", "pve3", "pve4"])
+    assert advice_on_the_balancer(role(lab, "drained", check=True, **AUTO)).startswith("nothing to do")
+    assert is_balanced(lab)
+    kill(lab, "pve4", seconds=300)
+    assert advice_on_the_balancer(role(lab, "drained", check=True, **AUTO)).startswith("turn off")
+    role(lab, "drained", **AUTO)
+    assert any("cannot be paused" in text for text in role(lab, "returned", check=True)["warnings"])
+
+
+def test_status_names_maintenance_mode_only_until_it_has_ended():
+    lab = drained({100: {}})
+    line = "  In HA maintenance mode: pve1"
+    assert line in succeeds(lab, "status_info")["lines"]
+    end_mode(lab)
+    assert line not in succeeds(lab, "status_info")["lines"]

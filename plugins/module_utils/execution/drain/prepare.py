@@ -32,6 +32,7 @@ from ...planning.placement.plan_findings import limit_of_plan, plan_findings
 from ...planning.placement.policy import Policy
 from ...planning.placement.shutdowns import judge_shutdowns
 from ...work.report import Report
+from ..loans.balancer import may_pause_auto_rebalance
 from ..loans.ha_rules import require_right_to_relax
 from ..locate import read_resources
 from ..move.in_flight import InFlightReader
@@ -109,7 +110,8 @@ def prepare_drain(work: DrainRecord, request: DrainRequest, report: Report) -> P
         findings = _planned_findings(state, request, plan.moves_of(step))
         findings += _require_safe_shutdowns(state, request, plan, step)
         findings += plan_findings(plan, plan.moves_of(step), state, request.policy)
-    if request.pauses_balancer and any(move.steered for move in plan.moves_of(step)):
+    needs_pause = request.pauses_balancer and any(move.steered for move in plan.moves_of(step))
+    if needs_pause and may_pause_auto_rebalance(work.records):
         findings = [item for item in findings if item.id != REBALANCE.id]
         until = (
             "while the guests leave, and while they return" if request.switches_mode else "until the guests are back"

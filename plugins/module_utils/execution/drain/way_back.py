@@ -39,7 +39,7 @@ from ...work.engine import wait
 from ...work.report import Report
 from ..executor import maintenance
 from ..guest.debts import debts_for_departures
-from ..loans.balancer import is_auto_rebalancing, pause_auto_rebalance
+from ..loans.balancer import pause_auto_rebalance
 from ..loans.failback import borrow_failback, failback_loans, may_borrow_failback
 from ..loans.give_back import give_back
 from ..loans.lender import Lender
@@ -181,10 +181,7 @@ class WayBack:
         :return: whether that is a change.
         """
         work = self.work
-        if self.check:
-            changes = is_auto_rebalancing(work.session)
-        else:
-            changes = pause_auto_rebalance(Lender(work.records, work.require_lease, self.report))
+        changes = pause_auto_rebalance(Lender(work.records, None if self.check else work.require_lease, self.report))
         if changes:
             self.report.say(f"  HA's balancer {'will be' if self.check else 'is'} paused until the guests are back")
         return changes

@@ -22,10 +22,13 @@ from ...model.cluster.datacenter import WantedOptions, current_options, format_p
 from ...model.records.record import BALANCER_OFF
 from ...model.software.release import parse_version
 from ...planning.loans.loan import AUTO_REBALANCE, BALANCER_KEYS, Loan
+from ...work.record import Records
 from ..datacenter import cluster_options
 from ..datacenter.newest_node import newest_host
 from ..locate import read_resources
 from .lender import Lender
+
+_REFUSALS = (Blocked, NodeUnreachable, PermissionDenied, Unsupported)
 
 
 def pause_balancer(lender: Lender, wanted: Collection[str] = BALANCER_KEYS) -> list[str]:
@@ -46,20 +49,32 @@ def pause_balancer(lender: Lender, wanted: Collection[str] = BALANCER_KEYS) -> l
 def pause_auto_rebalance(lender: Lender) -> bool:
     """Keep the balancer from crossing the migrations of work, and return whether it was turned off now.
 
-    Work that cannot turn it off goes on beside it, with a warning.
+    Work that cannot turn it off goes on beside it, with a warning. Check mode only finds out which it would be.
     """
     session = lender.session
-    if not is_auto_rebalancing(session):
+    if not _is_auto_rebalancing(session):
         return False
     try:
         return bool(pause_balancer(lender, [AUTO_REBALANCE]))
-    except (Blocked, NodeUnreachable, PermissionDenied, Unsupported) as error:
-        warning = f"HA's balancer could not be paused, and may migrate or restart guests: {error.message}"
-        session.written.warnings.append(f"{warning} Or turn ha-auto-rebalance off yourself, until the work has ended.")
+    except _REFUSALS as error:
+        warning = (
+            f"HA's balancer cannot be paused, and may migrate or restart guests: {error.message} Or turn"
+            " ha-auto-rebalance off yourself, until the work has ended."
+        )
+        if warning not in session.written.warnings:
+            lender.report.say(f"  Warning: {warning}", "yellow")
+            session.written.warnings.append(warning)
     return False
 
 
-def is_auto_rebalancing(session: Session) -> bool:
+def may_pause_auto_rebalance(records: Records) -> bool:
+    """Return whether the balancer is on, and can be turned off through the API. Writes nothing."""
+    with ignoring(*_REFUSALS):
+        return _is_auto_rebalancing(records.session) and bool(pause_balancer(Lender(records, None), [AUTO_REBALANCE]))
+    return False
+
+
+def _is_auto_rebalancing(session: Session) -> bool:
     options = current_options(session.retry(partial(datacenter_options, session)))
     return parse_bool(options.get("crs", {}).get(AUTO_REBALANCE))
 
@@ -83,7 +98,7 @@ def _open_crs(lender: Lender) -> tuple[dict[str, str], Callable[[dict[str, str]]
 def _put_crs(lender: Lender, crs: dict[str, str]) -> None:
     lender.require_ownership()
     request = cluster_options.OptionsRequest(WantedOptions({"crs": crs}), accept=None)
-    cluster_options.run(lender.session, request)
+    cluster_options.run(lender.session, request, check=lender.require_lease is None)
 
 
 def _newest_node(lender: Lender) -> str:
@@ -107,6 +122,8 @@ def _read_crs(lender: Lender, node: str) -> dict[str, str]:
 
 
 def _write_crs(lender: Lender, node: str, crs: dict[str, str]) -> None:
+    if lender.require_lease is None:
+        return
     lender.require_ownership()
     lender.session.written.made = True
     command = ["pvesh", "set", "/cluster/options", "--crs", format_property(crs)]
