@@ -43,6 +43,7 @@ def write_note(key: str, note: dict[str, Any]) -> None:
     """Leave a note for later tasks, if the folder can be written. Unlike a mark, it replaces an earlier one."""
     draft = _path(f"{key} {os.getpid()}")
     with ignoring(OSError):
+        draft.touch(mode=0o600)
         draft.write_text(json.dumps(note), encoding="utf-8")
         draft.replace(_path(key))
 
