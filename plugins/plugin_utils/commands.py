@@ -17,6 +17,7 @@ from ansible import context
 from ansible.utils.vars import load_extra_vars
 
 from .extra_vars import typed_names, uncut
+from .play_hosts import is_run_directly
 
 _START = "ansible-playbook pve.mobility."
 HOMING = "ansible-playbook pve.mobility.rolling_upgrade -e homing=end"
@@ -81,10 +82,12 @@ def _extra_variables(loader: Any) -> dict[str, Any]:
 
 
 def _repeated_for_homing(given: Collection[str]) -> set[str]:
-    """Return the variables of an upgrade to repeat. The command asks first if one is left out, as it may be a limit."""
+    """Return the variables of an upgrade to repeat. The command asks first if it may lack a limit of this run."""
     names = {name: name.removeprefix("rolling_upgrade_") for name in given if not name.startswith(_OF_LOGIN)}
     repeated = set(_OF_UPGRADE.split())
-    if set(names.values()) - repeated - {"homing", "report", "reports", "plan_report", "_raw_params"}:
+    left_out = set(names.values()) - repeated - {"homing", "report", "reports", "plan_report", "_raw_params"}
+    # A playbook of the user has limits that no argument shows, such as its hosts and its variables.
+    if left_out or context.CLIARGS.get("subset") or not is_run_directly():
         repeated.remove("auto")
     return {name for name, short in names.items() if short in repeated}
 

@@ -60,12 +60,13 @@ def hosts_of_play(pattern: str, groups: Groups, loader: Any) -> str:
         pattern = "localhost"
     limit = context.CLIARGS.get("subset")
     # In a playbook of the user, a limit may be meant for the other plays.
-    if not limit or not _is_run_directly() or matching(pattern, groups, loader, limit):
+    if not limit or not is_run_directly() or matching(pattern, groups, loader, limit):
         return pattern
     return next(iter(matching("all,localhost", groups, loader, limit)), pattern)
 
 
-def _is_run_directly() -> bool:
+def is_run_directly() -> bool:
+    """Return whether the command line only names playbooks of the collection."""
     playbooks = context.CLIARGS.get("args", ())
     return all(name.startswith("pve.mobility.") or Path(name).resolve().parent == _PLAYBOOKS for name in playbooks)
 

@@ -29,6 +29,21 @@ def test_homing_asks_first_if_it_lacks_a_limit_of_the_run(monkeypatch, more, ask
     assert ("auto=" not in commands.homing_command(None)) is asks
 
 
+@pytest.mark.parametrize(
+    ("arguments", "asks"),
+    [
+        ({"args": ["pve.mobility.rolling_upgrade"]}, False),
+        ({"args": ["pve.mobility.rolling_upgrade"], "subset": "staging"}, True),
+        ({"args": ["own.yml"]}, True),
+    ],
+)
+@pytest.mark.parametrize("variable", ["auto", "rolling_upgrade_auto"])
+def test_homing_asks_first_if_the_play_may_have_left_nodes_out(monkeypatch, arguments, asks, variable):
+    monkeypatch.setattr(commands.context, "CLIARGS", arguments)
+    monkeypatch.setattr(commands, "load_extra_vars", lambda _loader: {variable: True})
+    assert ("auto=" not in commands.homing_command(None)) is asks
+
+
 def test_the_account_of_a_file_that_is_left_out_is_not_replaced_by_root(printed):
     command = printed("ansible-playbook pve.mobility.status", TOKEN | {"site": "berlin"})
     assert command == "ansible-playbook -e pve_api_host=prod1 -e 'pve_api_token_id=a@pve!b' pve.mobility.status"
