@@ -14,6 +14,9 @@ from ..module_utils.api.rehearsal import is_rehearsal, not_simulated_error
 from ..module_utils.execution.node.host import Output, ScriptHost
 from .keepalive import keep_alive
 
+_HOST_VARIABLES = {"rolling_upgrade": "rolling_upgrade_hosts", "drain_node": "drain_node_host"}
+"""The variable by which a role is told the host of a node."""
+
 
 def host_of(action: Any) -> ScriptHost:
     """Return the host of an ``Action``. It connects when it is first used, and runs commands in check mode too."""
@@ -38,9 +41,7 @@ def host_of(action: Any) -> ScriptHost:
             result = action._low_level_execute_command(line, encoding_errors="replace")
         except AnsibleConnectionFailure as problem:
             why = str(problem).strip().splitlines()[-1].rpartition("via ssh: ")[2].rstrip(".")
-            raise NodeUnreachable(
-                f"{name} cannot be reached by SSH ({why}): check its address, user and key in the inventory."
-            ) from None
+            raise NodeUnreachable(f"{name} cannot be reached by SSH ({why}): {_ssh_remedy(action, name)}.") from None
         except AnsibleError as problem:
             raise MobilityError(
                 f"{name} does not run commands ({problem.message.rstrip('.')}): check its user and become settings in"
@@ -49,6 +50,16 @@ def host_of(action: Any) -> ScriptHost:
         return Output(result["rc"], str(result["stdout"] or result["stderr"]))
 
     return ScriptHost(name, send)
+
+
+def _ssh_remedy(action: Any, name: str) -> str:
+    """Return what to do about a failed login. A task for a node without a host is delegated to the node's name."""
+    if not action._task.delegate_to or name in action._vars["groups"]["all"]:
+        return "check its address, user and key in the inventory"
+    remedy = f"no host of the inventory matches {name}, so only that name was tried. Add the node to the inventory"
+    if variable := _HOST_VARIABLES.get(action._vars.get("role_name")):
+        return f"{remedy}, or name its host in {variable}"
+    return remedy
 
 
 def _environment(action: Any) -> str:
