@@ -111,4 +111,12 @@ class ActionModule(InventoryAction):
         # hostvars would also have the user's inventory variables whose names begin like those of the role.
         known = self._task.get_variable_manager()._nonpersistent_fact_cache.get(leader, {})
         own = {*role_variables(ROLES)[role], f"{role}_chosen"}
-        return {name: known[name] for name in known if name.startswith(f"{role}_") and name not in own}
+        names = [name for name in known if name.startswith(f"{role}_") and name not in own]
+        return {name: _without_deprecated_key(known[name]) for name in names}
+
+
+def _without_deprecated_key(result: Any) -> Any:
+    """Return a result without ``skipped_reason``. An empty loop has it, and Ansible warns whoever copies it."""
+    if not isinstance(result, dict):
+        return result
+    return {key: result[key] for key in result if key != "skipped_reason"}
