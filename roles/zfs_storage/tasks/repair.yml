@@ -20,4 +20,4 @@
     loop_var: zfs_storage_definition
     label: "{{ zfs_storage_definition.storage }}"
   register: zfs_storage_repaired
-  when: zfs_storage_repair | bool and not zfs_storage_move_disks | bool
+  when: zfs_storage_defines

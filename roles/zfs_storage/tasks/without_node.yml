@@ -24,4 +24,13 @@
 
     - name: Try to move the disks
       ansible.builtin.include_tasks: move.yml
-      when: zfs_storage_move_disks | bool
+      when: zfs_storage_move_disks | bool and zfs_storage_found.commands == []
+
+    # Check mode creates no dataset, so it would refuse each move to a new one.
+    - name: Try only to define the storages, if the disks need new datasets
+      ansible.builtin.include_tasks: repair.yml
+      vars:
+        zfs_storage_defines: true
+        # The moves would remove the second ID of a dataset.
+        zfs_storage_accepted: "{{ zfs_storage_accept_list + ['dataset-missing', 'storage-twice'] }}"
+      when: zfs_storage_move_disks | bool and zfs_storage_found.commands != []

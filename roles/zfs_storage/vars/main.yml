@@ -17,6 +17,9 @@ zfs_storage_accept_list: "{{ zfs_storage_accept.replace(',', ' ').split() if zfs
 # In check mode, datasets that would have been created are still missing.
 zfs_storage_accepted: "{{ zfs_storage_accept_list + (['dataset-missing'] if zfs_storage_check_mode and zfs_storage_found.commands else []) }}"
 
+# With zfs_storage_move_disks, move.yml defines the storages instead of repair.yml.
+zfs_storage_defines: "{{ zfs_storage_repair | bool and not zfs_storage_move_disks | bool }}"
+
 # ansible_check_mode only knows --check, not the keyword check_mode.
 zfs_storage_check_mode: "{{ zfs_storage_chosen.check_mode | default(ansible_check_mode) }}"
 
