@@ -15,7 +15,7 @@ from ..module_utils.common.spelling import match_ignoring_case
 from ..module_utils.execution.drain.maintenance_mode import migrated_guests, with_moves_of_ha
 from ..module_utils.inputs.files import absolute_path
 from ..plugin_utils.actions import ApiAction
-from ..plugin_utils.play_nodes import hook_hosts, read_play_nodes
+from ..plugin_utils.play_nodes import hook_hosts, hook_warning, read_play_nodes
 from ..plugin_utils.reports import page
 from ..plugin_utils.role_entries import entries_of_call, hosts_with_same_leader
 from ..plugin_utils.task_files import find_hook
@@ -35,7 +35,11 @@ class ActionModule(ApiAction):
         paths = {name: find_hook(self, ROLE, name) for name in options["files"] if name}
         if report := self._templar.template(self._vars.get("drain_node_report", "")):
             page.ready(str(absolute_path(str(report))))
-        return {"changed": False, "paths": paths, "host": self._hook_host(options)}
+        host = self._hook_host(options)
+        if host and paths:
+            remedy = "run the role only for that node, or let each node drain itself with serial: 1"
+            self.warn(hook_warning(ROLE, remedy))
+        return {"changed": False, "paths": paths, "host": host}
 
     def _hook_host(self, options: dict[str, Any]) -> str:
         """Return the host to which the hooks are delegated; empty if they run on the host of the task."""

@@ -37,7 +37,7 @@ from ..plugin_utils.commands import homing_command
 from ..plugin_utils.inventory_action import InventoryAction
 from ..plugin_utils.node_host import host_of
 from ..plugin_utils.play_keywords import is_in_lockstep
-from ..plugin_utils.play_nodes import PlayNodes, hook_hosts, read_play_nodes
+from ..plugin_utils.play_nodes import PlayNodes, hook_hosts, hook_warning, read_play_nodes
 from ..plugin_utils.reports import page
 from ..plugin_utils.role_entries import RoleEntry, entries_of_call
 from ..plugin_utils.run_marks import read_note, write_note
@@ -53,6 +53,9 @@ PREFIX = f"{ROLE}_"
 _TASK_FILES = ("before", "install", "restart", "after", "before_drain", "after_drain", "find_needs")
 _NODE_LISTS = ("nodes", "to", "order", "last")
 _DISRUPTIVE_STEPS = ("begin_round", "empty", "start_installation", "switch_sources", "allow_restarts", "restart")
+_HOW_TO_CHOOSE = (
+    f"To upgrade the whole cluster, use run_once: true instead of a condition, or choose the nodes with {PREFIX}nodes."
+)
 
 
 class ActionModule(InventoryAction):
@@ -117,19 +120,23 @@ class ActionModule(InventoryAction):
         variables = variables | files
         found: dict[str, Any] = {"changed": False, "play_nodes": inside, "files": files}
         found["hook_hosts"] = hook_hosts(self, ROLE, play, main_hosts)
+        if found["hook_hosts"]:
+            self._warn_of_delegated_hooks(variables)
         choice = choose_nodes(replace(play.shape, names_nodes=bool(variables["nodes"])))
         with self._series() as series:
             series.has_failed = False
             if choice is NodeChoice.NAMED or variables["state"] == "abandoned":
                 return found | self._step(call, variables)
             self._warn_of_choice(choice, play)
-            if choice in (NodeChoice.CLUSTER, NodeChoice.CLUSTER_BY_CONDITION):
+            if choice in (NodeChoice.CLUSTER, NodeChoice.CLUSTER_BY_ONE_HOST):
                 if len(set(inside.values())) == 1:
                     found["stands_for_cluster"] = next(iter(inside.values()))
                 return found | self._step(call, variables)
             found["left_out"] = list(play.left_out)
             batch = series.begin(play, aim_of(variables), self._vars["hostvars"])
             found["batch"] = serialize(batch)
+            if not series.passed and not play.others:
+                self.warn(f"The role {ROLE} runs for no node, so nothing is upgraded. {_HOW_TO_CHOOSE}")
             if reason := series.reason_to_skip(variables["max_nodes"]):
                 # Ansible reads the loop and delegate_to of a task even if it then skips it.
                 return found | {"left_alone": reason, "waiting": [], "shell": self._vars["inventory_hostname"]}
@@ -137,22 +144,29 @@ class ActionModule(InventoryAction):
             series.began = series.began or result["began"]
             return found | result | {"began": series.began}
 
+    def _warn_of_delegated_hooks(self, variables: Mapping[str, Any]) -> None:
+        # The role's own files have relative names, and find_needs is for no single node.
+        if not any(os.path.isabs(variables[hook]) for hook in _TASK_FILES if hook != "find_needs"):
+            return
+        remedy = "use serial: 1"
+        if variables["nodes"]:
+            remedy += f", and choose the nodes with hosts instead of {PREFIX}nodes"
+        self.warn(hook_warning(ROLE, remedy))
+
     def _warn_of_choice(self, choice: NodeChoice, play: PlayNodes) -> None:
         """Warn if one host has entered the role, and it is not certain what the user has meant by that."""
         host = self._vars["inventory_hostname"]
-        if choice is NodeChoice.CLUSTER_BY_CONDITION:
+        left_out = format_short_list(play.left_out, 32)
+        if choice is NodeChoice.CLUSTER_BY_ONE_HOST:
             Display().deprecated(
-                f"The condition on inventory_hostname runs the role {ROLE} only for {host}, but the role upgrades the"
-                f" whole cluster. Use run_once: true for that, or choose the nodes with {PREFIX}nodes.",
+                f"The role {ROLE} only runs for {host}, but upgrades the whole cluster: {left_out} may reboot too."
+                f" Use run_once: true for that, or choose the nodes with {PREFIX}nodes.",
                 version="2.0.0",
                 collection_name="pve.mobility",
             )
         elif choice is NodeChoice.LAST_NODE:
-            self.warn(
-                f"The role {ROLE} only runs for {format_short_list(sorted(play.shape.entered))}, and leaves out"
-                f" {format_short_list(play.left_out, 32)}. To upgrade the whole cluster, use run_once: true instead of"
-                f" a condition, or choose the nodes with {PREFIX}nodes."
-            )
+            (node,) = play.shape.entered
+            self.warn(f"The role {ROLE} only runs for {node}, and leaves out {left_out}. {_HOW_TO_CHOOSE}")
 
     def _require_one_leader(self, entries: Mapping[str, RoleEntry], play: PlayNodes) -> None:
         """Refuse a play in which hosts do not take turns.

@@ -86,6 +86,7 @@ def read_play_nodes(
         in_play=frozenset(nodes.values()),
         batch=tuple(of_batch.values()),
         entered=frozenset(inside.values()),
+        first=next((nodes[host] for host in running if host in nodes), ""),
         is_limited=bool(outside_limit),
         has_serial=any(str(size) != "0" for size in play.serial),
         is_run_once=is_once,
@@ -116,6 +117,14 @@ def hook_hosts(action: InventoryAction, role: str, play: PlayNodes, main_hosts: 
     if action._task.delegate_to or len(hosts) < 2 or play.of_batch.keys().isdisjoint(hosts):
         return {}
     return {**main_hosts, **{node: host for host, node in play.of_batch.items()}}
+
+
+def hook_warning(role: str, remedy: str) -> str:
+    """Return the warning for delegated hooks. It names no host, so that Ansible prints it once for all batches."""
+    return (
+        f"Each hook of {role} runs on its node, but with the variables, facts and handlers of the one host that does"
+        f" the work of the role. If a hook needs those of its own node, {remedy}."
+    )
 
 
 def _other_batches(action: InventoryAction) -> tuple[list[str], list[str]]:

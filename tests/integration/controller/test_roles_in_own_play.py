@@ -21,6 +21,7 @@ UPGRADE = {"role": "pve.mobility.rolling_upgrade", "rolling_upgrade_auto": True,
 DRAIN = {"role": "pve.mobility.drain_node", "drain_node_name": "pve1"}
 NOT_PVE3 = {"when": "inventory_hostname != 'pve3'"}
 OBJECTS = [{"fail": {"msg": "{{ 'own hook' | upper }}"}}]
+WHOSE_VARIABLES = "with the variables, facts and handlers of the one host"
 JSON_CALLBACK = """
 from ansible.plugins.callback import CallbackBase
 class CallbackModule(CallbackBase):
@@ -38,7 +39,8 @@ def site(tmp_path):
 
 def play(site, role, *words, **keywords):
     content = {"hosts": "localhost", "gather_facts": False, "roles": [role] if role else []} | keywords
-    return site.run(site.write("play.yml", [content]), *words, environment={"XDG_STATE_HOME": str(site.folder)})
+    environment = {"XDG_STATE_HOME": str(site.folder), "ANSIBLE_DEPRECATION_WARNINGS": "1"}
+    return site.run(site.write("play.yml", [content]), *words, environment=environment)
 
 
 @pytest.mark.parametrize(
@@ -57,12 +59,32 @@ def play(site, role, *words, **keywords):
         ({"when": "inventory_hostname == groups.pve_nodes[0]"}, {}, "", "123", "Use run_once: true for that"),
         pytest.param({"when": "inventory_hostname < 'pve2'"}, {}, "", "1", "out pve2, pve3", marks=pytest.mark.always),
         ({}, {"strategy": "free", "serial": 1}, "--limit pve2", "2", "of 1 node"),
+        ({"when": "inventory_hostname == ansible_play_hosts[0]"}, {"order": "reverse_sorted"}, "", "123", "may reboot"),
+        ({}, {"hosts": "pve2"}, "", "123", "pve1, pve3 may reboot too"),
+        ({"when": "inventory_hostname is match 'local'"}, {"hosts": "pve_nodes:localhost"}, "", "", "runs for no node"),
     ],
 )
 def test_which_nodes_an_upgrade_plans(site, of_role, of_play, words, planned, note):
     said = ok(play(site, UPGRADE | of_role, "--check", *words.split(), **{"hosts": "pve_nodes"} | of_play))
     assert "".join(sorted(re.findall(r"^ +\d\. pve(\d) ", said, re.M))) == planned, said
     assert note in " ".join(said.split())
+    assert WHOSE_VARIABLES not in said
+    assert ("runs for no node" in said) == (not planned)
+
+
+def test_a_node_without_a_host_is_named_with_the_variable_that_gives_it_one(site):
+    ssh = site.folder / "no_ssh"
+    ssh.write_text("#!/bin/sh\necho 'ssh: Could not resolve hostname' >&2\nexit 255\n")
+    ssh.chmod(0o755)
+    file = site.write("play.yml", [{"hosts": "localhost", "gather_facts": False, "roles": [UPGRADE]}])
+    nodes = {name: host for name, host in site.hosts.items() if name != "pve3"}
+    said = site.run(file, "--check", nodes=nodes, environment={"ANSIBLE_SSH_EXECUTABLE": str(ssh)})
+    assert said.code and re.search("no host of the inventory matches pve3.*rolling_upgrade_hosts", said.text), said.text
+
+
+def test_an_idle_role_in_a_play_for_the_nodes_prints_no_warning(site):
+    role = {"role": "pve.mobility.zfs_storage", "zfs_storage_standard": {"tank": {"pool": "tank"}}}
+    assert "WARNING]" not in ok(play(site, role, hosts="pve_nodes"))
 
 
 @pytest.mark.parametrize(
@@ -176,6 +198,7 @@ def test_a_hook_runs_on_its_node_and_a_fatal_play_cleans_up(site, role):
     assert said.code and "PVE1 HOOK ON pve1" in said, said.text
     assert (site.folder / "cleaned").exists(), said.text
     assert "OWN HOOK" not in said
+    assert said.text.count(WHOSE_VARIABLES) == 1
 
 
 @pytest.mark.long
@@ -183,6 +206,7 @@ def test_a_host_that_stands_for_its_cluster_keeps_the_hooks_and_cleans_up(site):
     role = hooks_of(site, DRAIN) | {"drain_node_pinned": "stop", "run_once": True}
     said = play(site, role, hosts="pve_nodes", order="reverse_inventory", max_fail_percentage=0)
     assert said.code and "PVE1 HOOK ON pve3" in said, said.text
+    assert WHOSE_VARIABLES not in said
     assert (site.folder / "cleaned").exists(), said.text
 
 
@@ -317,3 +341,23 @@ def test_moving_disks_beside_a_node_that_is_off_announces_no_failure(tmp_path):
         said = ok(play(Site(lab, tmp_path), role))
         assert "tank was not checked on pve2" in said and "Trace of the failure" not in said, said
         assert "nodes" not in lab.api("/storage/tank")
+
+
+@pytest.mark.long
+def test_disks_move_to_a_new_dataset_beside_a_node_that_is_off_or_nothing_is_created(tmp_path):
+    nodes = ["pve1", "pve3"]
+    storages = {name: {"type": "zfspool", "pool": f"tank/{name}", "nodes": nodes} for name in ("old", "twin")}
+    cluster = {"storages": storages, "zfs_pools": {"tank": {"size": "1T"}}}
+    cluster["guests"] = {100: {"node": "pve1", "memory": "1G", "disk": "old:1G"}}
+    standard = {"new": {"pool": "tank/new", "nodes": nodes}, "old": {"state": "absent", "move_to": "new"}}
+    standard["renamed"] = {"pool": "tank/twin", "nodes": nodes}
+    role = {"role": "pve.mobility.zfs_storage", "zfs_storage_standard": standard}
+    role |= {"zfs_storage_move_disks": True, "zfs_storage_create_datasets": True}
+    with running_lab(CLUSTER | cluster, speed=60.0) as lab:
+        site = Site(lab, tmp_path)
+        lab.control("POST", "/node", {"node": "pve2", "action": "power-off"})
+        lab.control("POST", "/advance", {"seconds": 200})
+        assert "(release-unproven)" in play(site, role).text
+        assert "tank/new" not in [row["pool"] for row in lab.api("/nodes/pve1/scan/zfs")]
+        ok(play(site, role | {"zfs_storage_accept": ["release-unproven"]}))
+        assert lab.api("/nodes/pve1/qemu/100/config")["scsi0"].startswith("new:")

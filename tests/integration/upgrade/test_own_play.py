@@ -90,7 +90,7 @@ def test_a_limit_and_then_growing_batches(tmp_path):
     [
         ("", {"serial": 2}, [2, 2]),
         ("-e rolling_upgrade_max_nodes=1", {}, [1]),
-        ("", {"hosts": "pve1"}, [4]),
+        ("", {"hosts": "pve1"}, [1]),
         ("--limit pve1", {"hosts": "pve1"}, [1]),
         ("--limit pve1 -e rolling_upgrade_nodes=pve2,pve3", {}, [2]),
     ],

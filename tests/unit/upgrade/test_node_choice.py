@@ -13,9 +13,11 @@ from ansible_collections.pve.mobility.plugins.plugin_utils.play_keywords import 
     [
         ("123", "123", "1", "names_nodes names_host", "NAMED"),
         ("", "", "", "", "CLUSTER"),
-        ("1", "1", "1", "", "CLUSTER"),
-        ("1", "1", "1", "has_serial", "CLUSTER"),
-        ("1", "1", "", "", "CLUSTER"),
+        ("1", "1", "1", "", "CLUSTER_BY_ONE_HOST"),
+        ("1", "1", "", "", "CLUSTER_BY_ONE_HOST"),
+        ("1", "1", "1", "is_run_once", "CLUSTER"),
+        ("1", "1", "1", "has_serial", "BATCH"),
+        ("1", "1", "1", "has_serial is_run_once", "BATCH"),
         ("1", "1", "1", "is_limited", "BATCH"),
         ("12", "12", "12", "", "BATCH"),
         ("12", "12", "1", "names_host", "BATCH"),
@@ -29,15 +31,17 @@ from ansible_collections.pve.mobility.plugins.plugin_utils.play_keywords import 
         ("123", "23", "2", "is_run_once", "BATCH"),
         ("123", "123", "123", "", "CLUSTER"),
         # The usual way to say "once", also for a host that is no node.
-        ("123", "123", "1", "names_host", "CLUSTER_BY_CONDITION"),
-        ("123", "321", "3", "names_host", "CLUSTER_BY_CONDITION"),
-        ("123", "123", "", "names_host", "CLUSTER_BY_CONDITION"),
+        ("123", "123", "1", "names_host", "CLUSTER_BY_ONE_HOST"),
+        ("123", "321", "3", "names_host", "CLUSTER_BY_ONE_HOST"),
+        ("123", "321", "1", "names_host", "CLUSTER_BY_ONE_HOST"),
+        ("123", "123", "", "names_host", "CLUSTER_BY_ONE_HOST"),
         # Other conditions, and failures.
         ("123", "123", "2", "names_host", "LAST_NODE"),
         ("123", "123", "1", "", "LAST_NODE"),
         ("123", "23", "2", "names_host", "LAST_NODE"),
         ("123", "3", "3", "", "LAST_NODE"),
         ("123", "123", "12", "names_host", "BATCH"),
+        ("123", "321", "13", "names_host", "BATCH"),
         ("123", "23", "23", "", "BATCH"),
         ("123", "123", "", "", "BATCH"),
     ],
@@ -48,9 +52,17 @@ def test_the_choice_in_a_cluster_of_three(in_play, batch, entered, keywords, cho
         in_play=frozenset(in_play),
         batch=tuple(batch),
         entered=frozenset(entered),
+        first=in_play[:1],
         **dict.fromkeys(keywords.split(), True),
     )
     assert choose_nodes(play).name == choice
+
+
+@pytest.mark.parametrize("has_serial", [False, True])
+def test_the_only_node_of_a_cluster_is_the_whole_cluster(has_serial):
+    node = frozenset("1")
+    play = PlayShape(cluster=node, in_play=node, batch=("1",), entered=node, has_serial=has_serial)
+    assert choose_nodes(play).name == "CLUSTER"
 
 
 @pytest.mark.parametrize(
