@@ -28,7 +28,7 @@
     # Otherwise the guests of a drained node would migrate back to it.
     - name: Change no guest during a drain, an upgrade or a recovery
       ansible.builtin.fail:
-        msg: "{{ ['No guest is changed until this work is finished:'] + site_status.lines }}"
+        msg: "No guest is changed until this work is finished.\n{{ site_status.lines | join('\n') }}"
       when: site_status.work | selectattr('kind', 'in', ['drain', 'upgrade', 'recovery']) | list != []
       run_once: true  # noqa: run-once[task]
 
