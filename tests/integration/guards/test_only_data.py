@@ -62,3 +62,12 @@ def test_a_failed_move_does_not_claim_an_older_leftover_and_the_audit_still_find
     lab.advance(60)
     assert "tank:vm-200-disk-7" not in task(lab, "move_disk", **MOVE)["failure"]["leftovers"]
     assert any("pvesm free tank:vm-200-disk-7" in found.remedy for found in audit(lab))
+
+
+def test_a_disk_outside_zfs_does_not_count_as_missing_in_a_repair():
+    guests = {100: {"node": "pve1", "disks": {"scsi0": "local-zfs:4G", "scsi1": "shared:8G"}, "replicate": ["pve2"]}}
+    lab = Lab.from_dict({"nodes": ["pve1", "pve2"], "guests": guests})
+    lab.advance(240)
+    sh(lab, "pve2", f"zfs destroy {sh(lab, 'pve2', 'zfs list -H -t snapshot -o name').strip()}")
+    assert not task(lab, "replication_job", guest="100", target="pve2", repair=True, wait_for_sync=True).get("failed")
+    assert sh(lab, "pve2", "zfs list -H -t snapshot -o name").count("/vm-100-disk-0@") == 1

@@ -18,6 +18,7 @@ from ...model.cluster.resources import Guest
 from ...model.records.recovery import holding_recovery_node
 from ...model.replication.replica_failure import load_key_command
 from ...model.state import ClusterState
+from ...model.storage.storage_types import ZFS
 from ...model.storage.storages import SeenVolume
 from ...model.verdicts.replica import Replica, dataset_of, replicated_disks
 from ...model.verdicts.unused import VolumeUse, VolumeUsers
@@ -140,6 +141,7 @@ class RepairPlanner:
             }
             for node, datasets in self._datasets.items()
             for storage in self.state.storages
+            if storage.type == ZFS
         }
         mountpoints = {
             (node, name): path for node, proof in self.proofs.items() for name, path in proof.mountpoints.items()
