@@ -7,8 +7,6 @@ from unittest import mock
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.api import read
-from ansible_collections.pve.mobility.plugins.module_utils.api.errors import PermissionDenied
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.printer import sentence
 from tests.helpers import drift_case
@@ -124,7 +122,7 @@ def risks(result):
 @pytest.mark.parametrize("check", [False, True])
 def test_a_first_replica_names_its_risks_once(check):
     lab = unreplicated()
-    assert risks(succeeds(lab, "replication_job", check=check, **MOVED)) == ["ha-no-replica", "replica-no-rate"]
+    assert risks(succeeds(lab, "replication_job", check=check, **MOVED)) == ["ha-no-replica"]
     succeeds(lab, "replication_job", **MOVED)
     assert succeeds(lab, "replication_job", **MOVED)["warnings"] == []
 
@@ -146,13 +144,7 @@ def test_a_risk_that_was_there_before_is_not_named():
 def test_a_policy_and_apply_warn_once_for_many_guests():
     rules = [{"replicas": ["pve1", "pve3"]}]
     result = succeeds(unreplicated(5), "replication_policy", rules=rules, check=True)
-    assert risks(result) == ["ha-no-replica", "replica-no-rate"] and "101 vm101" in result["warnings"][0]
-    assert risks(succeeds(unreplicated(5), "replication_policy", rules=rules, ha="create")) == ["replica-no-rate"]
+    assert risks(result) == ["ha-no-replica"] and "101 vm101" in result["warnings"][0]
+    assert risks(succeeds(unreplicated(5), "replication_policy", rules=rules, ha="create")) == []
     applied = drift_case.run(unreplicated(5), "apply", wanted={"replication_rules": rules}, check=True)
-    assert risks(applied) == ["ha-no-replica", "replica-no-rate"]
-
-
-def test_an_account_that_cannot_read_the_options_still_creates_the_job():
-    lab = unreplicated()
-    with mock.patch.object(read, "datacenter_options", side_effect=PermissionDenied("Sys.Audit")):
-        assert succeeds(lab, "replication_job", **MOVED)["created"] == ["100-0"]
+    assert risks(applied) == ["ha-no-replica"]

@@ -33,7 +33,6 @@ from ..replication import policy
 from ..replication.policy_request import PolicyRequest
 from ..replication.read import check_rights, volumes_left_by_removal
 from ..replication.request import ReplicationRequest
-from ..replication.risks import read_rate_warnings
 from ..replication.runs import run_jobs
 from ..selector import Selector
 from ..snapshot.collect import SnapshotParts, collect_snapshot
@@ -203,7 +202,7 @@ class ReplicaSteps:
             wanted = SnapshotParts(frozenset({"guest_configs"}), Selector(managed))
             configs = self.run.session.retry(partial(collect_snapshot, self.run.session, wanted)).guest_configs
             future = replace(future, guest_configs=configs)
-        for vmid, warning in (*ha_warnings(future, changes), *read_rate_warnings(self.run.session, changes)):
+        for vmid, warning in ha_warnings(future, changes):
             steps[vmid].warnings.append(warning)
 
     def removals_by_node(self) -> dict[str, list[ApplyStep]]:

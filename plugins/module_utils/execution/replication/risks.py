@@ -7,15 +7,11 @@ from __future__ import annotations
 from collections.abc import Container, Iterable, Sequence
 from dataclasses import replace
 
-from ...api import read
-from ...api.errors import ApiError
 from ...api.session import Session
-from ...common.ignoring import ignoring
-from ...model.cluster.options import parse_cluster_options
 from ...model.cluster.resources import Resources
 from ...model.state import ClusterState
 from ...planning.replication.replica_set import GuestPlan
-from ...planning.replication.risks import ReplicaChange, ha_warnings, rate_warnings
+from ...planning.replication.risks import ReplicaChange, ha_warnings
 from ..selector import Selector
 from ..snapshot.collect import SnapshotParts, collect_snapshot
 from .read import PARTS
@@ -31,17 +27,7 @@ def read_new_risks(
     changing = [plan for plan in plans if plan.created or plan.removed]
     managed = [plan for plan in changing if plan.guest.managed and plan.guest.sid not in with_new_rule]
     warnings = ha_warnings(_read_ha(session, resources, managed), map(_change_of, managed)) if managed else []
-    warnings += read_rate_warnings(session, [_change_of(plan) for plan in changing])
     return [text for _vmid, text in warnings]
-
-
-def read_rate_warnings(session: Session, changes: Sequence[ReplicaChange]) -> list[tuple[int, str]]:
-    """Return the warning about new jobs without a rate limit, if the account may read the datacenter options."""
-    if any(job.rate is None for change in changes for job in change.created):
-        with ignoring(ApiError):
-            options = parse_cluster_options(read.datacenter_options(session))
-            return rate_warnings(ClusterState(options=options), changes)
-    return []
 
 
 def _change_of(plan: GuestPlan) -> ReplicaChange:

@@ -5,11 +5,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 from ...checks.finding import Finding
 from ...checks.ha_recovery import LOCAL_DISK, NO_REPLICA, check_ha_recovery
-from ...checks.replication_jobs import check_rate_limits, check_replica_usable_by_ha
+from ...checks.replication_jobs import check_replica_usable_by_ha
 from ...checks.scope import Scope
 from ...common.grouped import group_by_key
 from ...common.quantity import format_short_list, join_with_and
@@ -56,16 +56,6 @@ def ha_warnings(state: ClusterState, changes: Iterable[ReplicaChange]) -> list[t
         more = f" The same holds for {format_short_list(labels)}." if labels else ""
         warnings.append((first.vmid, text + more))
     return warnings
-
-
-def rate_warnings(state: ClusterState, changes: Iterable[ReplicaChange]) -> list[tuple[int, str]]:
-    """Return one warning for all new jobs that lack a rate limit, with the VMID of the first guest."""
-    unlimited = [(change.guest, job) for change in changes for job in change.created if job.rate is None]
-    if not unlimited:
-        return []
-    guests, jobs = zip(*unlimited, strict=True)
-    new = replace(state, guests=tuple(dict.fromkeys(guests)), replication_jobs=jobs)
-    return [(guests[0].vmid, _sentence("After this change", found)) for found in check_rate_limits(Scope(new))]
 
 
 def _new_ha_risks(state: ClusterState, change: ReplicaChange) -> Iterator[tuple[str, str]]:
