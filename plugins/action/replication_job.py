@@ -10,5 +10,3 @@ from ..plugin_utils.actions import ApiAction
 
 class ActionModule(ApiAction):
     """It connects to nodes to read the datasets of replicas, and to set those aside that a repair replaces."""
-
-    _remembers_failed_logins = True

@@ -25,7 +25,7 @@ class InventoryAction(Action):
     _shell: InventoryShell
     _session: Session | None = None
     _remembers_failed_logins = False
-    """Whether later items of a loop do without a node that SSH has not reached. Not for work that reboots nodes."""
+    """Whether later items of a loop do without the link speed of a node that SSH has not reached."""
 
     def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
         with closing(InventoryShell(self)) as self._shell:
@@ -38,6 +38,9 @@ class InventoryAction(Action):
     def _perform(self, work: Work, call: Call) -> dict[str, Any]:
         self._session = call.session
         call.session.host_of = self._host_or_warning
+        # A task with until may be waiting for just that node.
+        if self._remembers_failed_logins and not (self._task.until or self._task.retries):
+            call.session.host_for_estimates = self._host_unless_failed
         # Some tasks read the cluster through another module, which does not get their options.
         call.session.typed_names |= typed_guest_names(self._task.args)
         return work(call)
@@ -45,7 +48,7 @@ class InventoryAction(Action):
     def _host_or_warning(self, session: Session, node: str) -> Host:
         """Return the shell of a node. Checks go on without it, so a login that fails is reported here."""
         try:
-            return self._shell_of(session, node)
+            return self._shell.host(session, node)
         except NotFound:
             raise
         except MobilityError as error:
@@ -54,17 +57,14 @@ class InventoryAction(Action):
                 self.warn(warning)
             raise
 
-    def _shell_of(self, session: Session, node: str) -> Host:
+    def _host_unless_failed(self, session: Session, node: str) -> Host:
         """Log in to a node, unless that has failed for this task before. Each attempt may cost the timeout of SSH."""
-        # A task with until may be waiting for just that node.
-        if not self._remembers_failed_logins or self._task.until or self._task.retries:
-            return self._shell.host(session, node)
         # A task that is included in a loop keeps its place in its file. A task without a file has only its ID.
         key = f"failed login {self._task.get_path() or self._task._uuid} {self._api_hosts} {node}"
         if why := read_note(key).get("why"):
             raise NodeUnreachable(why)
         try:
-            return self._shell.host(session, node)
+            return self._host_or_warning(session, node)
         except NotFound:
             raise
         except MobilityError as error:

@@ -62,6 +62,8 @@ class Session:
         self.clock = clock or Clock()
         self.host_of: Callable[[Session, str], Any] | None = None
         """A function that returns the shell of a node; None if the task has no inventory."""
+        self.host_for_estimates: Callable[[Session, str], Any] | None = None
+        """The same for readings that guard nothing. It may give up on a node that an earlier login has not reached."""
         self.encryption: dict[str, dict[str, bool]] = {}
         """By node, whether each dataset is encrypted, as its shell has reported."""
         self.unloaded_keys: dict[str, dict[str, str]] = {}

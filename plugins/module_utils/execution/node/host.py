@@ -197,14 +197,20 @@ def fall_back_to_shell(
         raise refusal from None
 
 
-def ask_nodes(session: Session, nodes: Iterable[str], ask: Callable[[Host, str], Value]) -> Iterator[tuple[str, Value]]:
-    """Yield each node whose shell answers, with the value of ``ask`` for that shell and the node's name."""
+def ask_nodes(
+    session: Session, nodes: Iterable[str], ask: Callable[[Host, str], Value], host_of: HostOf | None = None
+) -> Iterator[tuple[str, Value]]:
+    """Yield each node whose shell answers, with the value of ``ask`` for that shell and the node's name.
+
+    :param host_of: finds the shell of a node; by default that of the session.
+    """
+    host_of = host_of or session.host_of
     failures = 0
     for node in nodes:
-        if session.host_of is None or failures == FAILED_LOGINS:
+        if host_of is None or failures == FAILED_LOGINS:
             return
         try:
-            yield node, ask(session.host_of(session, node), node)
+            yield node, ask(host_of(session, node), node)
         except MobilityError as error:
             log_ignored(error)
             # A node that the inventory lacks has cost no time.

@@ -29,7 +29,8 @@ def with_link_speeds(session: Session, state: ClusterState, first: str = "") -> 
     nodes = sorted(state.nodes, key=lambda item: item.name != first)
     wired = (node.name for node in nodes if node.online and migration_ports(state, node.name))
     speeds: dict[str, int] = {}
-    for name, outputs in islice(ask_nodes(session, wired, read_ports), MOST_NODES):
+    answers = ask_nodes(session, wired, read_ports, session.host_for_estimates)
+    for name, outputs in islice(answers, MOST_NODES):
         # A migration is one connection, and goes through one port of a bond.
         if known := [mbit for output in outputs if (mbit := parse_port_speed(output.text))]:
             speeds[name] = min(known)
