@@ -330,3 +330,15 @@ def test_a_guest_in_the_state_error_keeps_no_node_out_of_service():
     job = upgrade(lab, before=break_guest, accept_checks=["guests"])
     assert "pve1  is in service" in job.text
     assert "you have disabled and repaired it" in job.text + job.error
+
+
+def test_a_vm_that_stays_for_its_partner_has_that_as_its_reason():
+    guests = {100: {"name": "web", "disk": "shared:2G"}, 200: {"name": "cache", "type": "ct", "disk": "local-zfs:200G"}}
+    rule = {"type": "resource-affinity", "affinity": "positive", "resources": ["vm:100", "ct:200"]}
+    nodes = {"nodes": ["pve1", "pve2", "pve3"], "node_defaults": {"release": 9.1, "upgrade": 9.2}}
+    defaults = {"node": "pve1", "ha": True}
+    lab = Lab.from_dict(nodes | {"guest_defaults": defaults, "guests": guests, "ha": {"rules": {"pair": rule}}})
+    lab.advance(240)
+    lines = upgrade(lab, homing="end").text.splitlines()
+    reasons = {line.split()[0]: line.partition("shutdown: ")[2] for line in lines if "shutdown: " in line}
+    assert reasons["100"] == f"its partner 200 cache stays, because {reasons['200']}"

@@ -48,6 +48,11 @@ class TargetRefusals:
     shortage: Finding | None = None
     also_full: dict[str, Finding] = field(default_factory=dict)
 
+    @classmethod
+    def for_all_targets(cls, unit: tuple[Guest, ...], reason: Finding) -> TargetRefusals:
+        """Return the refusal for a reason that does not depend on a target."""
+        return cls(unit, reasons={unit[0].node: (reason,)})
+
     @property
     def room(self) -> bool:
         """Whether some node refuses the guest only for lack of room."""

@@ -163,7 +163,7 @@ class TargetSearch:
 
     def hold(self, unit: tuple[Guest, ...], reason: Finding) -> None:
         """Keep guests on their node for a reason that does not depend on a target."""
-        why = TargetRefusals(unit, reasons={unit[0].node: (reason,)})
+        why = TargetRefusals.for_all_targets(unit, reason)
         self.held |= {guest.vmid: HeldGuest(guest, why) for guest in unit if guest.node in self.sources}
 
     @contextmanager
@@ -236,8 +236,10 @@ class TargetSearch:
     def place_unit(self, unit: tuple[Guest, ...]) -> None:
         """Place a group of guests, making room or splitting it if needed, or else record why it stays."""
         if chosen := [guest for guest in unit if guest.vmid in self.policy.staying]:
-            by_option = chosen_to_stay(chosen[0], with_partners=len(chosen) < len(unit))
-            self.hold(unit, self.policy.homebound.get(chosen[0].vmid, by_option))
+            for guest in unit:
+                if guest.node in self.sources:
+                    reason = self._why_chosen_to_stay(guest, chosen[0], with_partners=len(chosen) < len(unit))
+                    self.held[guest.vmid] = HeldGuest(guest, TargetRefusals.for_all_targets(unit, reason))
             return
         hindrance = self._place_by_least_means(unit)
         if hindrance is None:
@@ -257,6 +259,15 @@ class TargetSearch:
         for guest in unit:
             if guest.node in self.sources:
                 self.held[guest.vmid] = HeldGuest(guest, hindrance)
+
+    def _why_chosen_to_stay(self, guest: Guest, chosen: Guest, *, with_partners: bool) -> Finding:
+        """Return why a guest stays whose unit has a member that ``stay`` or the plan of an upgrade keeps here."""
+        homebound = self.policy.homebound
+        if guest.vmid in homebound:
+            return homebound[guest.vmid]
+        if reason := homebound.get(chosen.vmid):
+            return replace(reason, message=f"its partner {chosen.label} stays, because {reason.message}")
+        return chosen_to_stay(chosen, with_partners=with_partners)
 
     def _only_lacks_live_way(self, unit: tuple[Guest, ...]) -> bool:
         """Return whether a VM would have a target if it were off. In an upgrade, it reboots with its node instead."""
