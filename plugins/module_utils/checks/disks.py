@@ -426,7 +426,9 @@ def check_replica_lost(move: DiskMove, jobs: Sequence[ReplicationJob]) -> Iterat
     """
     disk, old = move.disk, move.disk.storage
     names = [job.id for job in jobs if not (move.renamed and job.disabled)]
-    if not names or move.source is None or move.source.type != ZFS or not disk.replicable:
+    is_on_zfs = move.source is not None and move.source.type == ZFS
+    goes_to_zfs = move.target.type == ZFS and not move.target.shared
+    if not names or not disk.replicable or not (is_on_zfs or goes_to_zfs):
         return
     listed = ", ".join(names)
     if move.target.shared:

@@ -105,7 +105,15 @@ SCOPE_CHECKS: tuple[ScopeCheck, ...] = (
 HARMS = frozenset(kind.id for kind in (cpu.ARCH, cpu.VENDOR, capacity.MEMORY, space.SPACE_UNSURE, thin_pools.METADATA))
 """Warnings that a move may harm the guest or its neighbours. No such move is made only to repair a placement rule."""
 RISKS = HARMS | {
-    kind.id for kind in (cpu.HOST, disk_size.SIZE, network.BRIDGE, migration_network.NO_ADDRESS, migration_network.MANY)
+    kind.id
+    for kind in (
+        cpu.HOST,
+        disk_size.SIZE,
+        network.BRIDGE,
+        migration_network.NO_ADDRESS,
+        migration_network.MANY,
+        nodes.DRAINED,
+    )
 }
 """Warnings of possible harm or failure: a target with one of them is only used if there is no other."""
 

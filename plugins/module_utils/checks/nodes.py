@@ -17,6 +17,7 @@ OFFLINE = Kind.of_target("node-offline", Severity.BLOCK, "bring the node back")
 SOURCE_OFFLINE = Kind("source-offline", Severity.BLOCK)
 MAINTENANCE = Kind("node-maintenance", Severity.BLOCK)
 CORDONED = Kind.of_target("node-cordoned", Severity.BLOCK, "finish that work (see pve.mobility.status)")
+DRAINED = Kind.of_target("node-drained", Severity.WARN, "end its drain first (see pve.mobility.status)")
 STOPPING = Kind.of_target("node-shutting-down", Severity.BLOCK, "wait until the node is back")
 STOP_ALL = "stopall"
 """The type of the task of a node that shuts down. The node stays online while this task waits for its guests."""
@@ -36,7 +37,7 @@ def unread_facts(state: ClusterState, node: str) -> Unknown | None:
 
 
 def check_target_node(move: MoveFacts) -> Iterator[Finding]:
-    """Report a target that is offline, unreadable, in maintenance, cordoned or shutting down.
+    """Report a target that is offline, unreadable, in maintenance, cordoned, shutting down or drained.
 
     Proxmox VE does not check this before a move.
     """
@@ -72,6 +73,13 @@ def check_target_node(move: MoveFacts) -> Iterator[Finding]:
         yield cordoned_finding(node.name, node.cordon)
     elif any(task.type == STOP_ALL and task.node == node.name for task in move.state.tasks):
         yield shutting_down_finding(node.name).unsure("a bulk shutdown of some guests is the same task")
+    elif move.must_stay and node.name in drained_nodes(move.state):
+        yield DRAINED.found(f"{node.name} is drained, so somebody may be about to turn it off", node=node.name)
+
+
+def drained_nodes(state: ClusterState) -> set[str]:
+    """Return the nodes that a drain has emptied, and that are not back in service."""
+    return {work.subject for work in state.work if work.emptied}
 
 
 def shutting_down_finding(node: str) -> Finding:

@@ -126,6 +126,11 @@ CASES: dict[str, tuple[str, DiskMove, DiskMove]] = {
         move("scsi0: tank:vm-104-disk-0,size=32G", replace(TANK, id="tank2"), jobs=(JOB,)),
         move("scsi0: tank:vm-104-disk-0,size=32G,replicate=0", replace(TANK, id="tank2"), jobs=(JOB,)),
     ),
+    "onto ZFS, of a guest with a replica": (
+        "disk-replica-lost",
+        move("scsi1: nfs:104/vm-104-disk-1.raw,size=32G", TANK, jobs=(JOB,)),
+        move("scsi1: nfs:104/vm-104-disk-1.raw,size=32G", TANK),
+    ),
     "TPM state of a running VM": ("disk-tpm-running", move(TPM, running=True), move(TPM)),
     "EFI disk of an old machine": (
         "disk-efi-running",

@@ -60,6 +60,11 @@ FIXTURES = [
         lambda: move(state=nodes("pve1", cordon="drain")),
     ),
     Fixture(
+        "node-drained",
+        lambda: move(state={"work": (WorkSummary("drain", "pve2", emptied=True),)}, must_stay=True),
+        lambda: move(state={"work": (WorkSummary("drain", "pve2", emptied=True),)}),
+    ),
+    Fixture(
         "work-unfinished",
         lambda: scope(work=(WorkSummary("upgrade"),)),
         lambda: scope(work=(WorkSummary("upgrade", lease_until=10**10),)),

@@ -7,6 +7,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
+from ...checks.nodes import drained_nodes
 from ...model.cluster.resources import Guest
 from ...model.moves.move import Mode
 from ...model.state import ClusterState
@@ -77,7 +78,7 @@ def _choose_targets(state: ClusterState, guests: Sequence[Guest], policy: Policy
         Affinity.of(state, policy.judge),
         policy=replace(policy, exclude=others, stopped=True),
         levels=node_versions(state, releases_only=True),
-        worse=(),
+        worse=drained_nodes(state),
         beside=tuple(sources[1:]),
     )
     placing.place()
