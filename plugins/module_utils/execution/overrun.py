@@ -13,19 +13,26 @@ from ..planning.placement.policy import Policy
 from ..work.report import Report
 
 
-def warn_of_overrun(session: Session, report: Report, what: str, seconds: float, timeout: float, limit: str) -> None:
+def warn_of_overrun(
+    session: Session, report: Report, what: str, seconds: float, timeout: float, limit: str, *, off_s: float = 0.0
+) -> None:
     """Print the warning, and keep it for the result, also for that of a failure.
 
     :param what: the work, as the subject of a sentence.
     :param timeout: the seconds of the option ``timeout``; 0 for no limit.
     :param limit: words for the bandwidth limit that sets the rate; empty if none does.
+    :param off_s: the downtime of a guest for whose start the task waits, whatever its timeout.
     """
     if not timeout or seconds <= timeout:
         return
     rate = f" at {limit}" if limit else ""
     remedy = "Raise timeout, or that limit." if limit else "Raise timeout."
     expected, allowed = format_duration(seconds), format_duration(timeout)
-    warning = f"{what} may take {expected}{rate}, but the task only waits {allowed}. {remedy}"
+    warning = f"{what} may take {expected}{rate}"
+    if off_s:
+        warning += f", with a downtime of {format_duration(off_s)}. The task waits until the guest runs again."
+    else:
+        warning += f", but the task only waits {allowed}. {remedy}"
     report.say(f"  Warning: {warning}", "yellow")
     session.written.warnings.append(warning)
 

@@ -55,7 +55,8 @@ def containers(of_storage=None, **more):
 def test_a_limit_that_outlasts_the_timeout_is_named(call, cluster, options, where):
     module, given = CALLS[call]
     (warning,) = succeeds(containers(**cluster), module, check=True, **given, **options)["warnings"]
-    assert f"100 KiB/s (bwlimit {where})" in warning and "timeout" in warning
+    assert f"100 KiB/s (bwlimit {where})" in warning
+    assert ("downtime" in warning) == (call == "move_disk") != ("only waits" in warning)
 
 
 @pytest.mark.parametrize("call", CALLS)
@@ -172,6 +173,35 @@ def test_the_limits_of_storages_replace_that_of_the_datacenter(call):
     lab = containers({"bwlimit": "default=500000"}, datacenter={"bwlimit": {"default": 100}})
     lab.put("/storage/fast", {"bwlimit": "default=500000"})
     assert succeeds(lab, module, **given)["warnings"] == []
+
+
+@pytest.mark.parametrize("call", CALLS)
+def test_a_higher_limit_of_the_task_replaces_the_others(call):
+    module, given = CALLS[call]
+    lab = containers({"bwlimit": "default=100"}, datacenter={"bwlimit": {"default": 100}})
+    assert succeeds(lab, module, bwlimit="500M", **given)["warnings"] == []
+
+
+@pytest.mark.parametrize(("of_target", "is_limited"), [("default=0", False), ("restore=5", True)])
+def test_a_storages_limit_of_0_hides_that_of_the_datacenter_if_both_have_one(of_target, is_limited):
+    lab = containers({"bwlimit": "default=0"}, datacenter={"bwlimit": {"default": 100}})
+    lab.put("/storage/fast", {"bwlimit": of_target})
+    assert bool(succeeds(lab, "move_disk", check=True, **CALLS["move_disk"][1])["warnings"]) == is_limited
+
+
+def test_the_plan_of_drain_storage_counts_with_the_limit():
+    lab = containers(datacenter={"bwlimit": {"move": 500}})
+    with mock.patch.object(SILENT, "show") as show:
+        succeeds(lab, "drain_storage", check=True, storage="tank", targets=["fast"], allow_stop=True)
+        rows = list(show.call_args.args[0])
+    assert [(row["rate"], row["downtime_s"] > 3600) for row in rows] == [(500 * 1024, True)] * 2
+
+
+def test_the_timeout_of_a_replication_job_names_its_rate():
+    result = task(
+        containers(), "replication_job", guest="200", target="pve2", rate="1", wait_for_sync=True, timeout="5m"
+    )
+    assert result["failure"]["kind"] == "timeout" and "1 MB/s" in result["msg"]
 
 
 def test_a_limit_below_one_mebibyte_is_not_zero():

@@ -155,6 +155,58 @@ def test_a_failed_start_is_not_blamed_on_the_rule(named):
     assert "did not start on pve2" in message, message
 
 
+def failing(vmid, count):
+    return [{"task": "qmigrate", "vmid": vmid, "effect": {"fail": "can't lock file"}, "count": count}]
+
+
+@pytest.mark.parametrize(
+    ("name", "options"),
+    [
+        ("drain", {"node": "pve1", "to": ["pve2"]}),
+        ("migrate", {"guest": "100"}),
+        ("migrate", {"guest": ["100", "200"]}),
+    ],
+    ids=str,
+)
+@pytest.mark.parametrize("count", [1, 1000])
+def test_a_group_is_judged_after_ha_has_repeated_a_partners_attempt(name, options, count):
+    lab = pairs(1, partner={}, leader=BIG, faults=failing(200, count))
+    began = lab.now
+    result = task(lab, name, **options, **{"target": "pve2"} if name == "migrate" else {})
+    assert bool(result.get("failed")) == (count > 1) and lab.now - began < 900
+    if count == 1:
+        assert places(lab) == {100: "pve2", 200: "pve2"}
+    if options == {"guest": "100"}:
+        assert [item.id for item in tasks(lab, "hamigrate")] == ["100"]
+
+
+@pytest.mark.parametrize("how", ["disarmed", "just ignored"])
+def test_a_guest_that_ha_does_not_take_along_stays(how):
+    lab = pairs(1, node_defaults={"release": 9.2})
+    if how == "disarmed":
+        lab.post("/cluster/ha/status/disarm-ha", {"resource-mode": "ignore"})
+        lab.advance(120)
+    else:
+        lab.put("/cluster/ha/resources/ct:200", {"state": "ignored"})
+    began = lab.now
+    assert succeeds(lab, "migrate", guest="100", target="pve2")["partners"] == []
+    assert places(lab) == {100: "pve2", 200: "pve1"} and lab.now - began < 90
+
+
+def test_a_partner_that_ha_leaves_behind_is_named_and_not_requested():
+    lab, post = pairs(1), Lab.request
+
+    def ignore_first(self, method, path, *arguments, **options):
+        if method == "POST" and path.endswith("/migrate"):
+            self.put("/cluster/ha/resources/ct:200", {"state": "ignored"})
+        return post(self, method, path, *arguments, **options)
+
+    with mock.patch.object(Lab, "request", ignore_first):
+        result = succeeds(lab, "migrate", guest="100", target="pve2")
+    assert places(lab) == {100: "pve2", 200: "pve1"} and tasks(lab, "vzshutdown", "vzmigrate") == []
+    assert [row["moved"] for row in result["partners"]] == [False] and "200 ct200 on pve1" in result["warnings"][0]
+
+
 def test_a_guest_at_its_target_needs_no_right_to_read_the_rules():
     lab = pairs(2, leader=BIG)
     lab.post("/cluster/ha/resources/vm:101/migrate", {"node": "pve3"})

@@ -3,9 +3,11 @@
 """What is printed about disks, replicas and backups is typed, and cures that. What would lose data is not printed."""
 
 import re
+from unittest import mock
 
 import pytest
 
+from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from tests.helpers.by_token import audit, fails, run_printed_repair, sh, succeeds, task
 from tests.helpers.client import Lab
 from tests.helpers.recovery_case import STORAGES, bring_back, datasets, dead, job_states, kill, recover, vm
@@ -54,6 +56,16 @@ def test_the_source_of_a_moved_disk(kind):
     (old,) = move(lab)["old_disks"]
     paste(lab, "pve1", old["command"])
     assert (datasets(lab, "pve1"), move(lab)["unused"]) == ({}, [])
+
+
+@TYPES
+def test_a_later_run_with_delete_prints_the_command_for_the_earlier_source(kind):
+    lab = start(kind)
+    move(lab)
+    with mock.patch.object(SILENT, "say") as say:
+        assert not move(lab, delete=True)["changed"]
+    paste(lab, "pve1", say.call_args.args[0].partition("run on pve1: ")[2])
+    assert datasets(lab, "pve1") == {}
 
 
 @TYPES

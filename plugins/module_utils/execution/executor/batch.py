@@ -49,6 +49,7 @@ from ..move.thin_space import ThinSpace, settle_thin_space
 from ..move.way import check_sync_and_storage_rights, put_discs_back, require_rights_for_way
 from ..overrun import warn_of_long_step
 from ..power.left_off import note_left_off
+from ..snapshot.collect import SnapshotParts, collect_snapshot
 from .batch_result import MigrationOutcome, Result, combined_result, outcome_of_move, outcome_of_unmoved
 from .journal import UnsavedJournal
 from .other_runs import OtherRuns
@@ -189,7 +190,11 @@ class _Batch:
             if will_migrate:
                 raise
             return Partners()
-        return find_partners(rules, managed, named, self.pending, self.request.targets)
+        if find_partners(rules, managed, named, self.pending, self.request.targets) == Partners():
+            return Partners()
+        # The list of guests does not show that HA is disarmed, or has just been told to ignore a guest.
+        state = self.session.retry(partial(collect_snapshot, self.session, SnapshotParts(frozenset({"ha"})), seen))
+        return find_partners(rules, filter(state.managed, managed), named, self.pending, self.request.targets)
 
     def _is_settled(self, guest: Guest, seen: Resources) -> bool:
         """Return whether a guest is on a target, and no other task of this controller has yet to start it there."""
@@ -315,7 +320,7 @@ class _Batch:
         except MobilityError as error:
             raise outcome.add_guest_location(decision, error) from None
         if self.is_single and self.follows:
-            warn_of_long_group(self.session, self.report, decision, self.request.timeout)
+            warn_of_long_group(self.session, self.report, decision, self.request)
         unnamed = [move for move in decision.group if move.guest.vmid in self.partners.of(decision.guest.vmid)]
         for move in (decision.facts, *unnamed):
             if (cost := expected_cost(move)).seconds:

@@ -11,8 +11,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 
+from ...api.errors import MobilityError, TaskFailed
 from ...model.moves.move import Mode
 from ...planning.placement.progress import ALONG, DONE, FAILED, MAINTENANCE, MOVING, WAITING, DrainMove
+from ..move.follow import MoveFollower
 from ..move.handle import MoveHandle
 from ..move.in_progress import adopted_move, shows_no_move
 from .state import RunState
@@ -38,7 +40,10 @@ class _Expected:
 
 @dataclass(slots=True)
 class Groups:
-    """The groups of one run."""
+    """The groups of one run.
+
+    :ivar first_failures: the error of each partner's first attempt that HA is left to repeat, by move ID.
+    """
 
     state: RunState
     view: ClusterView
@@ -46,6 +51,7 @@ class Groups:
     _expected: dict[int, _Expected] = field(default_factory=dict)
     _failed_at: dict[int, float] = field(default_factory=dict)
     _alone_since: dict[int, float] = field(default_factory=dict)
+    first_failures: dict[int, MobilityError] = field(default_factory=dict)
 
     def members(self, entry: DrainMove) -> list[DrainMove]:
         """Return the moves that HA makes together with this one, itself included."""
@@ -98,6 +104,23 @@ class Groups:
         if self.partners(entry):
             self._failed_at[entry.move.id] = self.view.session.clock.monotonic()
 
+    def await_repetition(self, entry: DrainMove, follower: MoveFollower, error: MobilityError) -> bool:
+        """Return whether HA repeats a failed migration to keep its group together, and wait for that if so.
+
+        Only a partner's first failure is waited out, and only if the guest is unharmed on its source.
+        """
+        moving, setback = follower.moving, error.setback
+        if not (entry.move.along and moving.ha and moving.adopted) or entry.move.id in self.first_failures:
+            return False
+        if not isinstance(error, TaskFailed) or not setback.retry or setback.halted or setback.leftovers:
+            return False
+        # HA also takes a guest back that has arrived, and does not start.
+        if setback.node != moving.source or follower.verdict.taken_to:
+            return False
+        self.first_failures[entry.move.id] = error
+        self.state.change(entry, stage=ALONG, handle=None)
+        return True
+
     def take_started(self) -> Iterator[tuple[DrainMove, MoveHandle]]:
         """Yield each partner that HA has taken along by now, with its migration."""
         for number, expected in list(self._expected.items()):
@@ -148,7 +171,7 @@ class Groups:
         now = self.view.session.clock.monotonic()
         for number, failed_at in self._failed_at.items():
             entry = self.state.entries[number]
-            if entry.stage in (WAITING, FAILED) and now - failed_at < LINGERS:
+            if entry.stage in (WAITING, ALONG, FAILED) and now - failed_at < LINGERS:
                 guest = self.view.guest(entry.move.guest)
                 if guest is not None and not shows_no_move(guest):
                     yield entry

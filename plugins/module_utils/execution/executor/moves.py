@@ -266,7 +266,9 @@ class StepMoves:
             raise error
         elif error is not None:
             self.groups.note_failure(entry)
-            if self._was_overtaken(entry, follower.moving, error):
+            if self.groups.await_repetition(entry, follower, error):
+                self._news.append({**entry.common_row_fields(), "state": "missed", "msg": cause(error.message)})
+            elif self._was_overtaken(entry, follower.moving, error):
                 self._overtaken[entry.move.id] += 1
                 self.state.change(entry, stage=WAITING, handle=None, asked=False)
                 self._postpone(entry, error.message)
@@ -280,6 +282,9 @@ class StepMoves:
             row = outcome.success_values(follower)
             if follower.went_live:
                 row["qemu"] = self.trial.version_of(follower.moving.target)
+            if follower.moving.restarts_vm:
+                # HA may have relocated a VM that the plan migrates live.
+                row["mode"] = Mode.RESTART.value
             if entry.move.along:
                 row |= {"along": entry.move.along, "adopted": False}
             self._durations.append(row["duration_s"])
@@ -434,17 +439,30 @@ class StepMoves:
         for entry, moving in self.groups.take_started():
             self._follow(entry, moving)
         for entry in self.groups.unexpected():
-            guest = self.view.guest(entry.move.guest)
-            if guest is None or (guest.node != entry.move.source and shows_no_move(guest)):
-                target = guest.node if guest is not None else entry.move.target
-                row = {"state": "moved", "target": target, "ha": True, "along": entry.move.along}
-                self._found_elsewhere(entry, guest, row)
-            elif self.groups.is_led(entry):
-                continue
-            elif shows_no_move(guest) and (failed := self.groups.failed_partner(entry)):
-                self._give_up(entry, f"{guest.label} only migrates together with {failed.move.label}, which has not.")
-            elif self.groups.is_overdue(entry):
-                entry.stage = WAITING
+            self._poll_unexpected_partner(entry)
+
+    def _poll_unexpected_partner(self, entry: DrainMove) -> None:
+        """Decide on a partner that no request of this run takes along at present."""
+        guest = self.view.guest(entry.move.guest)
+        first_failure = self.groups.first_failures.get(entry.move.id)
+        if guest is None or (guest.node != entry.move.source and shows_no_move(guest)):
+            if guest is not None and first_failure and entry.ran and not guest.running:
+                # HA has repeated a restart migration, and starts the guest a round later.
+                return self._queue_if_overdue(entry)
+            target = guest.node if guest is not None else entry.move.target
+            row = {"state": "moved", "target": target, "ha": True, "along": entry.move.along}
+            return self._found_elsewhere(entry, guest, row)
+        if self.groups.is_led(entry):
+            return None
+        if shows_no_move(guest) and (failed := self.groups.failed_partner(entry)):
+            entry.error = entry.error or first_failure
+            why = f"{guest.label} only migrates together with {failed.move.label}, which has not."
+            return self._give_up(entry, first_failure.message if first_failure else why)
+        return self._queue_if_overdue(entry)
+
+    def _queue_if_overdue(self, entry: DrainMove) -> None:
+        if self.groups.is_overdue(entry):
+            entry.stage = WAITING
 
     def _give_up_on_dead_sources(self) -> None:
         """End the moves of the guests whose node has failed. Nothing is started: a silent node may still run them."""

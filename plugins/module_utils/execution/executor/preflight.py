@@ -68,7 +68,7 @@ def check_moves(
     # Of earlier migrations, migrate only reads those of its own guests.
     state = replace(state, history=tuple(move for move in state.history if move.vmid in pending) or state.history)
     policy = replace(parse_move_policy({}, parallel_in_all=True), judge=options, to=nodes)
-    elsewhere = (guest for guest in state.guests if guest.node not in nodes)
+    elsewhere = (guest for guest in state.guests if guest.node not in nodes and state.managed(guest))
     partners = find_partners(state.ha_rules, elsewhere, pending, pending, nodes)
     selection = SelectedMoves(
         state, list(pending.values()), request, policy=policy, is_single=len(guests) == 1, partners=partners

@@ -37,6 +37,7 @@ from ..move import outcome, sync
 from ..move.follow import MoveFollower
 from ..move.handle import MoveHandle
 from ..move.prepare import MoveDecision, add_unmoved_guest_details
+from ..move.request import MoveRequest
 from ..move.restart import make_follower
 from ..move.start import restarting_with_vm
 from ..move.way import require_rights_for_way
@@ -57,10 +58,13 @@ def require_followed_if_restarted(moving: MoveHandle, *, follows: bool) -> None:
         raise Unsupported(f"{moving.label} has to be started after its migration, so mode restart needs wait: true.")
 
 
-def warn_of_long_group(session: Session, report: Report, decision: MoveDecision, timeout: float) -> None:
+def warn_of_long_group(session: Session, report: Report, decision: MoveDecision, request: MoveRequest) -> None:
     """Warn if the only migration of a call, or that of a partner, is expected to outlast the task."""
     cost = max(map(expected_cost, decision.group), key=lambda item: item.seconds)
-    warn_of_overrun(session, report, f"The migration of {decision.guest.label}", cost.seconds, timeout, cost.limit)
+    what = f"The migration of {decision.guest.label}"
+    is_awaited = decision.moving is not None and decision.moving.restarts_vm and request.on_timeout != "cancel"
+    off_s = cost.downtime_s if is_awaited else 0.0
+    warn_of_overrun(session, report, what, cost.seconds, request.timeout, cost.limit, off_s=off_s)
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,7 +91,7 @@ class RequestedMoves(StepMoves):
     :ivar fails_at_once: whether the call names one guest. Its first failure is then the answer.
     :ivar is_single: whether no plan has estimated the moves, because the guest is only read in its turn.
     :ivar ran: the guests that ran before their move, at first by the list of guests.
-    :ivar unnamed: the partners that the call does not name. They are not tried again by themselves.
+    :ivar unnamed: the partners that the call does not name. Their migration is never requested.
     :ivar read_apart: see :class:`MoveGate`.
     :ivar follows: whether the moves are followed to their end.
     :ivar note: the note of the guests that ran before the first move.
@@ -190,6 +194,8 @@ class RequestedMoves(StepMoves):
         entry.decided = outcome.initial_result(decision)
         if moving is None:
             return self._found_elsewhere(entry, guest, {"state": "there", "node": guest.node, "target": guest.node})
+        if decision.start and guest.vmid in self.unnamed:
+            return self._leave_behind(entry, guest)
         if moving.ran:
             self.ran.add(guest.vmid)
         elif not self._has_waited:
@@ -197,7 +203,7 @@ class RequestedMoves(StepMoves):
             self.ran.discard(guest.vmid)
         if facts is not None:
             if self.is_single and self.follows and guest.vmid not in self._admitted:
-                warn_of_long_group(self.session, self.report, decision, self.request.timeout)
+                warn_of_long_group(self.session, self.report, decision, self.request)
             self.judged_by = facts.state
             self._admitted[guest.vmid] = _Admitted(moving, decision.partners, is_replicated=bool(facts.replication))
         self.report.findings(entry.decided["findings"])
@@ -214,6 +220,16 @@ class RequestedMoves(StepMoves):
             guests = (self.view.guest(item.move.guest) for item in self.state.entries.values())
             self.note = note_running_guests(self.session, filter(None, guests))
         return super()._start(entry, decision)
+
+    def _leave_behind(self, entry: DrainMove, guest: Guest) -> None:
+        """End the wait for a partner that the task does not name, and that HA has not brought to the others."""
+        if error := self.groups.first_failures.get(entry.move.id):
+            return self._fail(entry, error)
+        if entry.started:
+            return self._give_up(entry, entry.why)
+        warning = f"HA has left the partner {guest.label} on {guest.node}. To migrate it too, add it to guest."
+        entry.decided = {}
+        return self._record_arrival(entry, {"state": "there", "target": guest.node, "warnings": [warning]})
 
     def _before_request(self, entry: DrainMove, decision: MoveDecision) -> None:
         self.report.findings(entry.decided["findings"])

@@ -28,7 +28,7 @@ from ...common.ignoring import ignoring, log_ignored
 from ...model.cluster.resources import Guest, Resources
 from ...model.ha.manager import MOVING, RECOVERING, HaStatus
 from ...model.ha.timing import HA_ACTS_S, HA_ROUND_S
-from ...model.moves.move import default_move_mode
+from ...model.moves.move import Mode, default_move_mode
 from ...work.engine import wait
 from ..guest.stale_lock import read_stale_lock_remedy
 from ..locate import find_guest, is_node_offline, read_resources
@@ -175,8 +175,21 @@ def adopted_move(
     :param lines: the log of the move so far.
     """
     ran = was_running_before_move(session, guest, lines)
-    moving = MoveHandle.of(guest, target, mode=default_move_mode(guest, ran), was_running=ran, ha=ha)
+    mode = default_move_mode(guest, ran)
+    if ha and mode is Mode.ONLINE and _is_relocated(session, guest):
+        mode = Mode.RESTART
+    moving = MoveHandle.of(guest, target, mode=mode, was_running=ran, ha=ha)
     return replace(moving, source=source, adopted=True, seen_moving=True, asked_at=session.clock.monotonic())
+
+
+def _is_relocated(session: Session, guest: Guest) -> bool:
+    """Return whether HA shuts a guest down for its present move, as it does with the partners of a container."""
+    if guest.hastate in MOVING:
+        return guest.hastate == "relocate"
+    with ignoring(ApiError):
+        service = read.ha_manager(session, fresh=1.0).services.get(guest.sid)
+        return service is not None and "relocate" in (service.state, *service.command[:1])
+    return False
 
 
 def was_running_before_move(session: Session, guest: Guest, lines: Iterable[str]) -> bool:

@@ -13,6 +13,7 @@ from dataclasses import dataclass, field, replace
 from functools import cache, partial
 from typing import Any
 
+from ...api import read
 from ...api.errors import Invalid, Lost, MobilityError, TaskFailed, TimedOut, TransientError
 from ...api.session import Session
 from ...checks.disks import CLOUDINIT, SNAPSHOTS_UNSUPPORTED
@@ -31,7 +32,7 @@ from ...model.guests.startup import STOP_TIMEOUT_S
 from ...model.moves.disk_move import DiskMove
 from ...model.verdicts.final_state import GuestStart, describe_failed_guests
 from ...planning.placement.cost import Cost, cost_of_copy
-from ...planning.placement.rate_limit import lowest_limit
+from ...planning.placement.rate_limit import RateLimit, lowest_limit
 from ...planning.storage.content import FoundVolume, VolumeRole
 from ...planning.storage.storage_drain import DrainOptions, DrainPlan, PlannedMove, plan_storage_drain
 from ...work.claims import Claims
@@ -46,7 +47,14 @@ from ..move.in_flight import InFlightReader
 from ..rights import read_rights, require_privileges
 from ..zfs.foreign_snapshots import ForeignSnapshots
 from . import new_id
-from .facts import read_balancing, with_encryption, with_foreign_snapshots, with_machine, with_qemu_server
+from .facts import (
+    read_balancing,
+    read_copy_limit,
+    with_encryption,
+    with_foreign_snapshots,
+    with_machine,
+    with_qemu_server,
+)
 from .in_progress import find_guests_left_stopped
 from .inventory import StorageReading, read_storage
 from .move_disk import finished_values, read_guest_start
@@ -149,7 +157,7 @@ def run(
     }
     report.findings(item.as_dict() for item in findings)
     if check:
-        report.show(_cost_of(move, request).row(move.guest, plan.storage, move.target) for move in plan.moves)
+        report.show(_planned_row(session, move, request) for move in plan.moves)
     if check or not moves:
         return result
     drain = StorageDrain(session, request, reading=reading, queue=moves, report=report)
@@ -404,7 +412,7 @@ class StorageDrain:
     def _is_link_taken(self, move: PlannedMove) -> bool:
         """Return whether the move would copy beside another, although one of their guests is off for a long copy."""
         copying = [mover.work for mover in self.movers.items.values() if mover.work.steps]
-        needs_link = _cost_of(move, self.request).needs_link
+        needs_link = _cost_of(move, lowest_limit("move", None, (), self.request.bwlimit)).needs_link
         return bool(move.disks) and any(needs_link or work.cost.needs_link for work in copying)
 
     def _start(self, move: PlannedMove) -> None:
@@ -446,8 +454,15 @@ class StorageDrain:
         self.movers.items[guest.vmid] = DiskMover(self.session, work, longest=LONG)
 
 
-def _cost_of(move: PlannedMove, request: StorageDrainRequest) -> Cost:
-    return cost_of_copy(move.bytes, move.bytes if move.stop else None, lowest_limit("move", None, (), request.bwlimit))
+def _cost_of(move: PlannedMove, limit: RateLimit) -> Cost:
+    return cost_of_copy(move.bytes, move.bytes if move.stop else None, limit)
+
+
+def _planned_row(session: Session, move: PlannedMove, request: StorageDrainRequest) -> dict[str, Any]:
+    """Return the row that shows the cost of a move in check mode."""
+    storages = [storage for storage in read.storages(session) if storage.id in (request.storage, move.target)]
+    limit = read_copy_limit(session, storages, request.bwlimit)
+    return _cost_of(move, limit).row(move.guest, request.storage, move.target)
 
 
 def _guest_row(guest: Guest, target: str) -> dict[str, Any]:

@@ -26,7 +26,7 @@ from ...model.software.release import Version, parse_version
 from ...model.state import ClusterState
 from ...model.storage.disk import Disk, DiskKind, volume_name
 from ...model.storage.storage_types import ZFS
-from ...model.storage.storages import DISKS, may_be_same_volume, parse_storage
+from ...model.storage.storages import DISKS, Storage, may_be_same_volume, parse_storage
 from ...model.zfs.zfs_space import MOST_PER_BYTE
 from ...planning.placement.rate_limit import RateLimit, lowest_limit
 from ...work.record import Records
@@ -191,14 +191,12 @@ def read_balancing(session: Session) -> ClusterOptions | None:
     return None
 
 
-def read_copy_limit(session: Session, request: DiskRequest, moves: Sequence[DiskMove]) -> RateLimit:
-    """Return the lowest bandwidth limit for the copies of these disks, as far as the user may read the limits."""
+def read_copy_limit(session: Session, storages: Iterable[Storage], of_task_kib: int | None) -> RateLimit:
+    """Return the lowest bandwidth limit for copies between these storages, as far as the user may read the limits."""
     options = None
     with ignoring(ApiError):
         options = parse_cluster_options(session.get("/cluster/options", fresh=60.0) or {})
-    names = {request.storage, *(move.disk.storage for move in moves)}
-    storages = (storage for storage in moves[0].state.storages if storage.id in names)
-    return lowest_limit("move", options, storages, request.bwlimit)
+    return lowest_limit("move", options, storages, of_task_kib)
 
 
 def with_machine(session: Session, move: DiskMove) -> DiskMove:

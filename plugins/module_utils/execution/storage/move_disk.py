@@ -30,7 +30,7 @@ from ..rights import read_rights, require_privileges
 from . import new_id
 from . import outcome as disk_outcome
 from .mover import DiskMover
-from .old_disks import old_disk_rows
+from .old_disks import describe_old_disk, old_disk_rows
 from .orphans import Orphans, orphan_warning
 from .prepare import DiskDecision, admit_disks, claim_disks, decide_disks
 from .request import DiskRequest
@@ -66,7 +66,11 @@ def run(
         except MobilityError as error:
             add_closing_look_to_error(session, error)
             raise
-        return _carry_out(session, decision, report, check=check, wait=wait, afterwards=afterwards)
+        result = _carry_out(session, decision, report, check=check, wait=wait, afterwards=afterwards)
+    if request.delete:
+        for row in result["old_disks"]:
+            report.say(f"  {describe_old_disk(decision.guest, row)}")
+    return result
 
 
 def _admit_and_claim(
@@ -105,7 +109,8 @@ def _carry_out(
         check_rights(session, work)
         if wait or work.restarts:
             what, cost = f"Moving the disks of {work.guest.label}", work.cost
-            warn_of_overrun(session, report, what, cost.seconds, work.request.timeout, cost.limit)
+            off_s = 0.0 if work.request.on_timeout == "cancel" else cost.downtime_s
+            warn_of_overrun(session, report, what, cost.seconds, work.request.timeout, cost.limit, off_s=off_s)
         if check and work.step is not None:
             report.show([work.cost.row(work.guest, str(work.step.disk.storage), work.request.storage)])
     if work is None or check:

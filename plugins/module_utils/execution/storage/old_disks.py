@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 
 from ...api.errors import ApiError
 from ...api.session import Session
@@ -66,6 +66,16 @@ def old_disk_rows(
         if snapshots is None:
             rows[-1]["caution"] = "it is unknown whether that destroys ZFS snapshots of other tools"
     return rows
+
+
+def describe_old_disk(guest: Guest, row: Mapping[str, str]) -> str:
+    """Return the sentences about a row of ``old_disks``, which end with its command."""
+    stays = f"The old disk {row['volid']} stays as {row['key']}, and still takes space."
+    if not row["command"]:
+        return f"{stays} Do not delete it yet: {row['reason']}."
+    if "caution" in row:
+        stays += f" Check it first: {row['caution']}."
+    return f"{stays} To delete it, run on {guest.node}: {row['command']}"
 
 
 def _read_snapshots(session: Session, guest: Guest, volid: str) -> tuple[str, ...] | None:

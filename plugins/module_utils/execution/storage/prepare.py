@@ -34,7 +34,7 @@ from ...model.moves.in_flight import MovesInFlight
 from ...model.state import ClusterState
 from ...model.storage.disk import Disk, DiskKind
 from ...model.storage.storage_types import ZFS
-from ...model.storage.storages import accepted_disk_content
+from ...model.storage.storages import Storage, accepted_disk_content
 from ...planning.placement.options import Options
 from ...planning.storage.offline_disks import keys_that_need_shutdown, with_offline_disks
 from ...work.claims import Claim, Claims
@@ -158,7 +158,7 @@ def _decide(
         digest=config.digest,
         known=[task.upid for task in history],
         warnings=list(warnings),
-        limit=read_copy_limit(session, request, moves),
+        limit=read_copy_limit(session, _storages_of(moves), request.bwlimit),
     )
     if upid is not None:
         adopt_or_await_task(session, work, upid)
@@ -338,3 +338,9 @@ def _find_orphans_on_node(session: Session, guest: Guest, config: GuestConfig) -
             return Orphans((), found.unseen)
         return found
     return Orphans()
+
+
+def _storages_of(moves: Sequence[DiskMove]) -> list[Storage]:
+    """Return the sources and the target of the moves."""
+    names = {name for move in moves for name in (move.disk.storage, move.target.id)}
+    return [storage for storage in moves[0].state.storages if storage.id in names]

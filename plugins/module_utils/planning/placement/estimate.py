@@ -4,7 +4,6 @@
 
 from __future__ import annotations
 
-import math
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from statistics import median
@@ -163,6 +162,11 @@ def _limiting_storages(facts: MoveFacts, volume: VolumeTransfer) -> list[Storage
     return [storage for storage in (volume.storage, facts.state.storage(volume.to)) if storage is not None]
 
 
+def _limit_of_task(facts: MoveFacts) -> float | None:
+    """Return the option ``bwlimit`` in KiB/s if it is set. The HA manager ignores it."""
+    return None if facts.managed else facts.bwlimit or None
+
+
 def _transfers(facts: MoveFacts, rate: float, unlimited: float) -> Iterator[tuple[int, float]]:
     """Yield the bytes and the rate of each full copy of a disk, then of the memory.
 
@@ -170,7 +174,8 @@ def _transfers(facts: MoveFacts, rate: float, unlimited: float) -> Iterator[tupl
     """
     for volume in facts.volumes:
         if volume.full_copy:
-            limit = lowest_limit("migration", facts.state.options, _limiting_storages(facts, volume))
+            storages = _limiting_storages(facts, volume)
+            limit = lowest_limit("migration", facts.state.options, storages, _limit_of_task(facts))
             yield volume.full_copy, min(unlimited, limit.rate)
     if facts.live:
         if facts.config is not None and facts.config.migrate_speed > 0:
@@ -186,11 +191,9 @@ def seen_shutdown_s(facts: MoveFacts) -> float:
 def estimate_move(facts: MoveFacts, rates: Rates) -> Estimate:
     """Estimate one move. Data that a replica has costs nothing; changes since then are unknown."""
     disks = sum(volume.full_copy for volume in facts.volumes)
-    # The HA manager ignores the option bwlimit.
-    of_task = None if facts.managed else facts.bwlimit
-    most = of_task * 1024 if of_task else math.inf
-    rate = min(rates.rate, most)
-    parts = list(_transfers(facts, rate, min(rates.unlimited, most)))
+    of_task = _limit_of_task(facts)
+    rate = min(rates.unlimited, of_task * 1024) if of_task else rates.rate
+    parts = list(_transfers(facts, rate, rates.unlimited))
     sent = sum(size for size, _part_rate in parts)
     fastest = max((part_rate for _size, part_rate in parts), default=rate)
     storages = (storage for volume in facts.volumes for storage in _limiting_storages(facts, volume))

@@ -31,5 +31,5 @@ def limit_of_plan(plan: Plan, state: ClusterState, policy: Policy) -> str:
         names |= config.storages
     storages = (storage for storage in state.storages if storage.id in names and not storage.shared)
     # The HA manager ignores the option.
-    of_task = None if all(move.ha for move in plan.moves) else policy.judge.bwlimit
+    of_task = None if all(move.ha for move in plan.moves) else policy.judge.bwlimit or None
     return lowest_limit("migration", state.options, storages, of_task).behind(plan.rate)

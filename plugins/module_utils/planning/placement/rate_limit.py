@@ -39,9 +39,23 @@ def lowest_limit(
 ) -> RateLimit:
     """Return the lowest limit for an operation of this kind: ``migration`` or ``move``.
 
-    The datacenter's limit only holds for a storage without one of its own. A privileged task may exceed both.
+    That of the task replaces the others, as it does for a privileged account. The datacenter's limit only holds for a
+    storage without one of its own, which may be 0.
+
+    :param of_task_kib: the option ``bwlimit``; None if it is not set.
     """
-    limits = [RateLimit(limit_for(kind, storage.bwlimit), f"of storage {storage.id}") for storage in storages]
-    if options is not None and (not limits or max(limits).rate == math.inf):
-        limits.append(RateLimit(limit_for(kind, options.bwlimit), "in the datacenter options"))
-    return min([*limits, RateLimit((of_task_kib or math.inf) * 1024, "of the task")])
+    if of_task_kib is not None:
+        return RateLimit(of_task_kib * 1024 or math.inf, "of the task")
+    limits = []
+    for storage in storages:
+        if kind in storage.bwlimit or "default" in storage.bwlimit:
+            limits.append(RateLimit(limit_for(kind, storage.bwlimit), f"of storage {storage.id}"))
+        else:
+            limits.append(_of_datacenter(kind, options))
+    return min(limits, default=_of_datacenter(kind, options))
+
+
+def _of_datacenter(kind: str, options: ClusterOptions | None) -> RateLimit:
+    if options is None:
+        return RateLimit()
+    return RateLimit(limit_for(kind, options.bwlimit), "in the datacenter options")
