@@ -17,7 +17,8 @@ description:
     Guests that were migrated by L(pve.mobility.drain,pve.mobility.drain) stay where they are, unless an HA rule
     prefers the node.
   - O(state=inactive) first turns on what the drain of the node has turned off in HA, such as C(failback). A setting
-    stays off, with a warning, if HA would then harm a guest, or overwrite data that a recovery keeps.
+    stays off, with a warning, if HA would then harm a guest, or overwrite data that a recovery keeps. After a drain
+    with C(max_down) or C(proof), C(failback) stays off until the drain's return, because HA obeys neither.
   - It follows each of these migrations. If a migration fails three times with the same cause, or two VMs crash after
     their live migrations, the task fails with the cause. It then takes its own switch back, because only that ends the
     attempts of the HA manager, which keep a container off.
@@ -28,6 +29,7 @@ description:
     not connect to the host otherwise.
 notes:
   - Without O(api_host), it runs C(pvesh) and C(ha-manager) on the host of the task, and needs no packages there.
+    To turn settings on again, it then logs in to the API as root, as the drain did.
   - If no guest is HA-managed, nothing is changed.
   - "Privileges: C(Sys.Audit) and C(Sys.Modify) on C(/)."
   - To follow the migrations, it needs C(VM.Audit) on the guests and C(Sys.Audit) on the nodes.

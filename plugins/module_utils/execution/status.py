@@ -45,6 +45,7 @@ from ..model.records.record import (
     NOOUT,
     REMINDER,
     RESTORED,
+    RETURN_LIMIT,
     RULE_DISABLED,
     RecordedGuest,
     WorkRecord,
@@ -101,6 +102,7 @@ _FLAGS = {
     FROM_HA: "Ignored by HA, with the state that they get again: {}",
     BOOT_OPTIONS: "Start at boot or its order is changed for: {}",
     FAILBACK_OFF: "Failback is off for: {}",
+    RETURN_LIMIT: "Only state=returned obeys: {}",
     BALANCER_OFF: "Turned off in the datacenter option crs: {}",
     DETACHED: "Taken out of HA and replication: {}",
 }

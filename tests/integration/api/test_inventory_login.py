@@ -146,6 +146,19 @@ def test_a_host_with_its_own_way_to_the_api_keeps_it(site):
     assert "root@pam" not in ok(site.play(reads("one"), by_pvesh, on="pve1"))
 
 
+@pytest.mark.always
+def test_node_maintenance_logs_in_to_give_back_what_a_drain_has_borrowed(tmp_path):
+    rule = {"type": "node-affinity", "resources": ["vm:100"], "nodes": ["pve2"]}
+    guests = {100: CLUSTER["guests"][100] | {"ha": True}}
+    with running_lab(CLUSTER | {"guests": guests, "ha": {"settled": True, "rules": {"home": rule}}}) as lab:
+        variables = {"drain_node_name": "pve2", "drain_node_pinned": "auto", "drain_node_maintenance": True}
+        drain = {"ansible.builtin.include_role": {"name": "pve.mobility.drain_node"}, "vars": variables}
+        end = {"pve.mobility.node_maintenance": {"state": "inactive"}, "register": "ended"}
+        proof = {"ansible.builtin.assert": {"that": "ended.moves | map(attribute='target') | list == ['pve2']"}}
+        ok(Site(lab, tmp_path).play(drain, end, proof, on="pve2"))
+        assert lab.api("/cluster/ha/resources/vm:100").get("failback", 1) == 1
+
+
 def test_a_rehearsal_and_a_scenario_do_not_reach_the_real_cluster(site, monkeypatch):
     for name in ("MOLECULE_SCENARIO_DIRECTORY", "PVE_MOBILITY_REHEARSAL"):
         ok(site.play(refused("invalid"), environment={name: "1"}))

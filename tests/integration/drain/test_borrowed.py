@@ -6,7 +6,7 @@ from unittest import mock
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.execution.drain import restore, way_back
+from ansible_collections.pve.mobility.plugins.module_utils.execution.drain import restore
 from tests.helpers.by_token import session_of, sh, succeeds, task
 from tests.helpers.ha_rules import places, prefers, tasks, together, without_failback
 from tests.helpers.inprocess import Killed
@@ -21,7 +21,6 @@ from tests.integration.drain.role_case import (
     drained,
     is_balanced,
     is_in_maintenance,
-    left_to_ha,
     role,
     start,
     without_storage,
@@ -75,22 +74,6 @@ def test_a_killed_return_is_finished_with_its_balancer():
     assert places(lab)[110] == "pve1" and is_balanced(lab) and without_failback(lab) == []
 
 
-def test_the_balancer_stays_off_and_is_named_while_an_excluded_guest_is_away():
-    lab = drained({100: {}, 101: {}}, datacenter=BALANCED)
-    warnings = role(lab, "returned", exclude=["101"])["warnings"]
-    assert not is_balanced(lab) and any("ha-auto-rebalance" in text for text in warnings)
-    role(lab, "returned")
-    assert is_balanced(lab)
-
-
-def test_a_return_without_borrowed_failback_leaves_the_balancer_alone():
-    lab = left_to_ha({100: {}})
-    lab.put("/cluster/options", {"crs": "ha=static,ha-auto-rebalance=1"})
-    with mock.patch.object(way_back, "pause_auto_rebalance") as pause:
-        assert not role(lab, "returned").get("failed")
-    assert not pause.called and places(lab) == {100: "pve1"}
-
-
 def advice_on_the_balancer(result):
     (found,) = (item for item in result["findings"] if item["id"] == "ha-auto-rebalance")
     return found["remedy"]
@@ -123,6 +106,29 @@ def test_node_maintenance_brings_the_guests_home(release):
     assert sorted(move["vmid"] for move in result["moves"]) == [100, 200] and result["warnings"] == []
     assert not end_mode(lab, **shell)["changed"]
     assert not role(lab, "returned").get("failed")
+    assert_as_before(lab)
+
+
+@pytest.mark.parametrize("limit", [{"max_down": {"dns": 1}}, {"proof": "true"}], ids=str)
+def test_node_maintenance_leaves_guests_with_a_budget_or_a_proof_to_the_return(limit):
+    lab = drained({vmid: {"tags": ["dns"], "agent": True} for vmid in (200, 201)}, options=limit)
+    warnings = end_mode(lab)["warnings"]
+    lab.advance(300)
+    assert without_failback(lab) == [200, 201] and "pve1" not in places(lab).values() and not is_in_maintenance(lab)
+    assert next(iter(limit)) in warnings[0] and not any("node_maintenance" in text for text in warnings)
+    assert not role(lab, "returned", **limit).get("failed")
+    assert_as_before(lab)
+
+
+@pytest.mark.parametrize(
+    ("limit", "is_named"), [({"parallel": 1}, True), ({"max_pause": "1s"}, True), ({"parallel": 2}, False)], ids=str
+)
+def test_node_maintenance_names_the_other_limits_that_ha_does_not_obey(limit, is_named):
+    lab = drained({100: {}, 101: {}}, options=limit)
+    warnings = end_mode(lab)["warnings"]
+    assert places(lab) == {100: "pve1", 101: "pve1"} and without_failback(lab) == []
+    assert [f"not obey {next(iter(limit))}" in text for text in warnings] == ([True] if is_named else [])
+    role(lab, "returned")
     assert_as_before(lab)
 
 

@@ -4,17 +4,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-
 from ...common.grouped import group_by_key
 from ...common.quantity import format_short_list, join_with_and, singular_or_plural
-from ...model.records.record import BALANCER_OFF, FAILBACK_OFF, RULE_DISABLED
-from ...planning.loans.loan import Loan
+from ...model.records.record import BALANCER_OFF, FAILBACK_OFF, RULE_DISABLED, WorkRecord
+from ...planning.loans.loan import loans_of
+from ...planning.loans.way_home import limits_that_keep_failback
 
 
-def describe_borrowed(node: str, loans: Sequence[Loan]) -> list[str]:
+def describe_borrowed(record: WorkRecord) -> list[str]:
     """Return a text on what stays off, and on what turns it on again; none if nothing is borrowed."""
-    subjects = group_by_key((loan.kind, loan.subject) for loan in loans)
+    subjects = group_by_key((loan.kind, loan.subject) for loan in loans_of(record))
     settings = []
     if sids := subjects.get(FAILBACK_OFF):
         settings.append(f"the failback of {format_short_list(sids)}")
@@ -24,5 +23,7 @@ def describe_borrowed(node: str, loans: Sequence[Loan]) -> list[str]:
         settings.append(f"HA's balancer ({format_short_list(keys)})")
     if not settings:
         return []
-    until = "until you end the drain with state=returned, or with the module node_maintenance"
-    return [f"The drain of {node} has turned off {join_with_and(settings)}. That lasts {until}."]
+    until = "until you end the drain with state=returned"
+    if not limits_that_keep_failback(record):
+        until += ", or with the module node_maintenance"
+    return [f"The drain of {record.subject} has turned off {join_with_and(settings)}. That lasts {until}."]

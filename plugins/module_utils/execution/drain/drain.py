@@ -52,6 +52,7 @@ from ..node.cordon import FRESH_S
 from ..power.noted import find_left_off, record_left_off
 from ..power.recorded import guest_row, start_left_off, start_stopped
 from ..rights import hidden_guests_path
+from .balancer import resume_balancer, resuming_after_failure
 from .borrowed import describe_borrowed
 from .earlier_moves import EarlierMoves, await_earlier_moves
 from .giving_back import give_back_unneeded
@@ -81,9 +82,12 @@ def run(
         # After its node was restored, a drain is new work.
         if not work.borrowed and work.record.step != RESTORED:
             request.safeguards.require(work.record.safeguards, work.record.title)
-        result = DrainRun(work, request, work.path, report=report).run(check)
+        with resuming_after_failure(work, report):
+            result = DrainRun(work, request, work.path, report=report).run(check)
         if not work.borrowed and not request.switches_mode:
-            result["warnings"] += describe_borrowed(work.subject, work.ha_loans)
+            if work.lease is not None:
+                resume_balancer(work, report)
+            result["warnings"] += describe_borrowed(work.record)
     return {"findings": [], "lost": [], **result, "excluded": sorted(request.policy.exclude)}
 
 

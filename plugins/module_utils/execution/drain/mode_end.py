@@ -14,20 +14,24 @@ from functools import partial
 from typing import Any
 
 from ...api.errors import MobilityError
+from ...api.local import PveshSession
 from ...api.session import Session
 from ...common.ignoring import ignoring
+from ...common.quantity import join_with_and
 from ...model.ha.timing import HA_NOTICES_S
-from ...model.records.record import BALANCER_OFF, FAILBACK_OFF, RULE_DISABLED
-from ...planning.loans.loan import Loan, loans_of_kind
-from ...planning.loans.way_home import why_not_straight_home
+from ...model.records.record import BALANCER_OFF, FAILBACK_OFF, RULE_DISABLED, WorkRecord
+from ...planning.loans.balancer import DrainStatus, reason_to_pause
+from ...planning.loans.loan import Loan, loans_of, loans_of_kind
+from ...planning.loans.way_home import limits_that_keep_failback, recorded_limits, why_not_straight_home
 from ...work.engine import wait
 from ...work.record import Records
 from ...work.report import Report
 from ..executor import maintenance
 from ..locate import find_node, read_resources
 from ..node.host import Host
+from .balancer import pause_balancer, resume_balancer
 from .borrowed import describe_borrowed
-from .giving_back import leave_to_ha
+from .giving_back import await_failback, leave_to_ha
 from .record import KIND, DrainRecord
 from .request import DrainRequest
 from .way_back import WayBack, node_answers
@@ -43,46 +47,72 @@ class _GivenBack:
 
     :ivar warnings: the sentences about those that stay off.
     :ivar frees_guests: whether HA may migrate guests because of it.
+    :ivar frees_failback: whether failback is among what was given back.
     """
 
     warnings: list[str]
     changed: bool = False
     frees_guests: bool = False
+    frees_failback: bool = False
 
 
 def end_mode(
     session: Session, wish: maintenance.MaintenanceRequest, host: Host | None, report: Report, *, check: bool
 ) -> dict[str, Any]:
     """Take a node out of maintenance mode, and return the module's result. What stays borrowed is a warning."""
-    loans = _read_loans(session, wish.node)
-    if not loans:
+    record = read_borrowing_drain(session, wish.node)
+    if record is None:
         return maintenance.run(session, wish, host, check, report)
+    if isinstance(session, PveshSession):
+        result = maintenance.run(session, wish, host, check, report)
+        why = "This task has no login for the API, so it gives nothing back. Set api_host and a token."
+        return result | {"warnings": [*result["warnings"], *describe_borrowed(record), why]}
     wish = replace(wish, began=session.clock.monotonic())
     until = session.clock.monotonic() + (wish.timeout or math.inf)
     may_wait = wish.wait and not check
     # A switch that is refused must change nothing.
     awaits_switch = maintenance.run(session, wish, host, check=True)["changed"] and may_wait
-    has_failback = any(loan.kind == FAILBACK_OFF for loan in loans)
-    is_down = may_wait and has_failback and not session.retry(partial(node_answers, session, wish.node))
+    frees_failback = bool(loans_of_kind(record, FAILBACK_OFF)) and not limits_that_keep_failback(record)
+    is_down = may_wait and frees_failback and not session.retry(partial(node_answers, session, wish.node))
     if is_down and awaits_switch:
         # The switch would wait for the node too.
         wait(partial(_is_member, session, wish.node), session.clock, until, _POLL, wish.node)
         _await_services(session, wish.node, until)
-    first = last = _give_back(session, wish.node, loans, report, check=check, is_last=not awaits_switch)
+    first = last = _give_back(session, record, report, check=check, is_last=not awaits_switch)
     try:
         result = maintenance.run(session, wish, host, check, report)
     except MobilityError:
-        session.written.warnings += describe_borrowed(wish.node, _read_loans(session, wish.node))
+        _end_failed_switch(session, wish.node, report, check=check)
         raise
     if is_down and not awaits_switch:
         _await_services(session, wish.node, until)
     if is_down or awaits_switch:
         # Now the node can be checked, and HA no longer takes the second best node instead.
-        last = _give_back(session, wish.node, _read_loans(session, wish.node), report, check=False, is_last=True)
+        last = _give_back(session, record, report, check=False, is_last=True)
     if last.frees_guests and not check:
         report.say(f"  HA may now migrate guests back to {wish.node}. This task does not follow them.")
     changed = result["changed"] or first.changed or last.changed
-    return result | {"changed": changed, "warnings": [*last.warnings, *result["warnings"]]}
+    warnings = [*last.warnings, *result["warnings"]]
+    if first.frees_failback or last.frees_failback:
+        warnings += _warnings_of_limits(record)
+    return result | {"changed": changed, "warnings": warnings}
+
+
+def _warnings_of_limits(record: WorkRecord) -> list[str]:
+    """Return a warning if the drain had limits that its guests no longer have on their way back."""
+    limits = recorded_limits(record)
+    if not limits:
+        return []
+    what = f"HA brings the guests back to {record.subject} by itself, and does not obey {join_with_and(limits)}"
+    return [f"{what}. To keep the limits of a drain, end it with state=returned instead."]
+
+
+def _end_failed_switch(session: Session, node: str, report: Report, *, check: bool) -> None:
+    """Resume the balancer if nothing needs its pause, and name what stays off."""
+    with ignoring(MobilityError), DrainRecord(session, DrainRequest(node)) as work:
+        resume_balancer(work, report, check=check)
+    if record := read_borrowing_drain(session, node):
+        session.written.warnings += describe_borrowed(record)
 
 
 def _is_member(session: Session, node: str) -> bool:
@@ -103,38 +133,53 @@ def _await_services(session: Session, node: str, until: float) -> None:
         clock.sleep(at_most(HA_NOTICES_S))
 
 
-def _read_loans(session: Session, node: str) -> list[Loan]:
-    """Return what the drain of the node has turned off in HA. The switch itself needs no privilege on records."""
+def read_borrowing_drain(session: Session, node: str) -> WorkRecord | None:
+    """Return the node's drain if it has turned something off in HA. The switch itself needs no privilege on records."""
     with ignoring(MobilityError):
-        if record := Records(session).find(KIND, node):
-            return loans_of_kind(record, RULE_DISABLED, FAILBACK_OFF, BALANCER_OFF)
-    return []
+        record = Records(session).find(KIND, node)
+        if record is not None and loans_of_kind(record, RULE_DISABLED, FAILBACK_OFF, BALANCER_OFF):
+            return record
+    return None
 
 
-def _give_back(
-    session: Session, node: str, loans: Sequence[Loan], report: Report, *, check: bool, is_last: bool
-) -> _GivenBack:
+def _give_back(session: Session, record: WorkRecord, report: Report, *, check: bool, is_last: bool) -> _GivenBack:
     """Give back the settings for which that is safe.
 
+    :param record: the drain, as it was at the start of the task.
     :param is_last: whether the task ends after this. Until then, HA's balancer is paused.
     """
-    request = DrainRequest(node)
+    request = DrainRequest(record.subject)
     try:
         with DrainRecord(session, request) as work:
-            way = WayBack(work, request, report, check=check, timed=False)
-            failback = loans_of_kind(work.record, FAILBACK_OFF)
-            kept = dict.fromkeys(failback, f"{node} is not online, so the return of its guests cannot be checked.")
-            if find_node(read_resources(session), node).online:
-                kept = way.failback_to_keep(partial(why_not_straight_home, node, loans))
+            kept = _failback_to_keep(WayBack(work, request, report, check=check, timed=False), loans_of(record))
+            drain = DrainStatus(work.subject, is_switching=not is_last, awaits_return=bool(kept))
             has_paused = False
-            if kept or (failback and not is_last):
-                has_paused = way.pause_balancer()
-            returns = leave_to_ha(work, report, check=check, kept=kept, keeps_pause=not is_last)
+            if reason_to_pause(drain) and not work.record.settled:
+                has_paused = pause_balancer(work, report, "the guests are back", check=check)
+            returns = leave_to_ha(work, report, check=check, kept=kept)
+            if is_last and not check:
+                await_failback(work, returns)
+            if is_last:
+                returns.add(resume_balancer(work, report, check=check, is_in_mode=False))
     except MobilityError as error:
-        named = describe_borrowed(node, loans)
-        return _GivenBack([error.message, *(text for text in named if text not in error.message)])
+        return _GivenBack([error.message, *(text for text in describe_borrowed(record) if text not in error.message)])
+    # The commands that turn failback on would break the limits too.
+    owed = describe_borrowed(work.record) if limits_that_keep_failback(record) else returns.sentences()
     return _GivenBack(
-        [*dict.fromkeys(kept.values()), *returns.sentences()],
+        [*dict.fromkeys(kept.values()), *owed],
         changed=has_paused or bool(returns.given),
         frees_guests=any(loan.kind != BALANCER_OFF for loan in returns.given),
+        frees_failback=any(loan.kind == FAILBACK_OFF for loan in returns.given),
     )
+
+
+def _failback_to_keep(way: WayBack, loans: Sequence[Loan]) -> dict[Loan, str]:
+    """Return the loans of failback that are not left to HA, each with the reason."""
+    work, node = way.work, way.work.subject
+    failback = loans_of_kind(work.record, FAILBACK_OFF)
+    if limits := limits_that_keep_failback(work.record):
+        why = f"The guests of {node} stay away until state=returned, because HA would not obey {join_with_and(limits)}."
+        return dict.fromkeys(failback, why)
+    if not find_node(read_resources(work.session), node).online:
+        return dict.fromkeys(failback, f"{node} is not online, so the return of its guests cannot be checked.")
+    return way.failback_to_keep(partial(why_not_straight_home, node, loans))

@@ -44,6 +44,7 @@ from ..rights import Rights, missing_privileges, read_rights, refuse_missing, re
 from ..selector import Selector
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
 from ..snapshot.evidence import EARLIER_MOVES, gather_evidence
+from .balancer import needs_pause
 from .record import DrainRecord, require_same_cluster
 from .request import DrainRequest
 from .result import check_mode_result, explain_refusal
@@ -110,8 +111,7 @@ def prepare_drain(work: DrainRecord, request: DrainRequest, report: Report) -> P
         findings = _planned_findings(state, request, plan.moves_of(step))
         findings += _require_safe_shutdowns(state, request, plan, step)
         findings += plan_findings(plan, plan.moves_of(step), state, request.policy)
-    needs_pause = request.pauses_balancer and any(move.steered for move in plan.moves_of(step))
-    if needs_pause and may_pause_auto_rebalance(work.records):
+    if needs_pause(request, plan.moves_of(step), state.guests) and may_pause_auto_rebalance(work.records):
         findings = [item for item in findings if item.id != REBALANCE.id]
         until = (
             "while the guests leave, and while they return" if request.switches_mode else "until the guests are back"

@@ -20,7 +20,6 @@ from ...model.cluster.resources import Guest
 from ...model.moves.move import changes_by_move
 from ...model.records.guest_changes import merge_changes
 from ...model.records.record import (
-    BALANCER_OFF,
     FAILBACK_OFF,
     RESTORED,
     RULE_DISABLED,
@@ -121,7 +120,7 @@ class DrainRecord(ExitStack):
     ) -> Literal[False]:
         """Add to a failure what is still borrowed. Larger work names that itself."""
         if isinstance(error, MobilityError) and not isinstance(error, NotOwner) and not self.borrowed:
-            error.message = " ".join([error.message, *describe_borrowed(self.subject, self.ha_loans)])
+            error.message = " ".join([error.message, *describe_borrowed(self.record)])
         super().__exit__(kind, error, traceback)
         return False
 
@@ -169,11 +168,11 @@ class DrainRecord(ExitStack):
             self.lease.keep_alive()
 
     @property
-    def ha_loans(self) -> list[Loan]:
-        """What the work has turned off in HA. An upgrade gives failback and the balancer back itself."""
+    def guest_loans(self) -> list[Loan]:
+        """The HA rules and the failback that the work has turned off. An upgrade gives failback back itself."""
         if self.borrowed:
             return loans_of_kind(self.record, RULE_DISABLED)
-        return loans_of_kind(self.record, RULE_DISABLED, FAILBACK_OFF, BALANCER_OFF)
+        return loans_of_kind(self.record, RULE_DISABLED, FAILBACK_OFF)
 
     @property
     def released(self) -> list[str]:
@@ -181,8 +180,8 @@ class DrainRecord(ExitStack):
         return [] if any(self.subject in other.cordoned for other in self.others) else [self.subject]
 
     def describe_loans(self) -> list[str]:
-        """Return a sentence for each of HA's settings that is still off."""
-        returns = give_back(Lender(self.records, None), self.ha_loans)
+        """Return a sentence for each HA rule and failback that is still off."""
+        returns = give_back(Lender(self.records, None), self.guest_loans)
         sentences = returns.sentences(with_commands=False)
         for kept in still_owed(self.records, returns.given):
             sentences += kept.sentences()

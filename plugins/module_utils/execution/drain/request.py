@@ -136,10 +136,9 @@ class DrainRequest:
         return self.mode is not None and self.maintenance
 
     @property
-    def pauses_balancer(self) -> bool:
-        """Whether the role has to keep the node empty: until the mode is on, or without it until the guests return."""
-        chooses_mode = self.mode is not None and self.mode.wanted is None and self.needs_empty_node
-        return self.switches_mode or chooses_mode
+    def chooses_mode(self) -> bool:
+        """Whether the role has to keep the node empty, and uses maintenance mode for that if it can."""
+        return self.mode is not None and self.mode.wanted is None and self.needs_empty_node
 
     @property
     def needs_empty_node(self) -> bool:

@@ -15,7 +15,16 @@ from ...common.quantity import format_short_list
 from ...model.cluster.resources import Guest, Resources
 from ...model.guests.placement import HOME
 from ...model.ha.maintenance import parse_maintenance
-from ...model.records.record import FAILBACK_OFF, MAINTENANCE_MODE, RESTORED, RecordFlag, WorkRecord
+from ...model.records.record import (
+    BALANCER_OFF,
+    FAILBACK_OFF,
+    MAINTENANCE_MODE,
+    RESTORED,
+    RETURN_LIMIT,
+    RULE_DISABLED,
+    RecordFlag,
+    WorkRecord,
+)
 from ...planning.ha_returns import as_in_service
 from ...planning.loans.loan import Loan, loans_of_kind
 from ...planning.placement.plan import Plan
@@ -41,9 +50,10 @@ from ..power.recorded import (
     start_left_off,
     start_stopped,
 )
+from .balancer import resume_balancer, resuming_after_failure
 from .drain import DrainRun
 from .earlier_moves import await_earlier_moves
-from .giving_back import give_back_unneeded, leave_to_ha
+from .giving_back import await_failback, give_back_unneeded, leave_to_ha
 from .prepare import planning_snapshots, resolve_guests
 from .record import DrainRecord
 from .request import DrainRequest, ModeOptions
@@ -63,7 +73,7 @@ def restore(session: Session, request: DrainRequest, report: Report = SILENT, *,
     """
     with DrainRecord(session, request) as work:
         work.require_node_not_held()
-        return _after_maintenance(WayBack(work, request, report, check=check), _restore)
+        return _return(WayBack(work, request, report, check=check), _restore)
 
 
 def _restore(way: WayBack) -> dict[str, Any]:
@@ -77,6 +87,19 @@ def _restore(way: WayBack) -> dict[str, Any]:
     if work.record.settled and work.lease is None and not would_see_earlier_drain(work):
         result["warnings"].append(no_record_message(work, "were shut down"))
     return _require_all_started(work, result)
+
+
+def _return(way: WayBack, undo: Callable[[WayBack], dict[str, Any]]) -> dict[str, Any]:
+    """Put the node back into service, resume HA's balancer afterwards, and return the result."""
+    with resuming_after_failure(way.work, way.report):
+        result = _after_maintenance(way, undo)
+    if way.switch_due:
+        return result
+    returns = resume_balancer(way.work, way.report, check=way.check)
+    result["changed"] |= bool(returns.given)
+    if not way.check:
+        result["warnings"] += returns.sentences(with_commands=False)
+    return result
 
 
 def _after_maintenance(
@@ -184,7 +207,7 @@ def bring_back(
             )
         request.safeguards.require(work.record.safeguards, work.record.title)
         work.require_node_not_held()
-        return _after_maintenance(WayBack(work, request, report, check=check), _bring_back)
+        return _return(WayBack(work, request, report, check=check), _bring_back)
 
 
 def _bring_back(way: WayBack) -> dict[str, Any]:
@@ -213,7 +236,7 @@ def _bring_back(way: WayBack) -> dict[str, Any]:
 
 def abandon(session: Session, request: DrainRequest, report: Report = SILENT, *, check: bool = False) -> dict[str, Any]:
     """Start the guests that a drain has shut down, list its other debts, and forget it. Moves nothing."""
-    with DrainRecord(session, request, discard=True) as work:
+    with DrainRecord(session, request, discard=True) as work, resuming_after_failure(work, report):
         return _after_maintenance(WayBack(work, request, report, check=check), _abandon, gives_up=True)
 
 
@@ -253,6 +276,9 @@ def _abandon(way: WayBack) -> dict[str, Any]:
         warnings.append(error.message)
     kept = way.failback_to_keep()
     returns = leave_to_ha(work, report, check=check, kept=kept)
+    if not check:
+        await_failback(work, returns)
+    returns.add(resume_balancer(work, report, check=check, gives_up=True))
     warnings += [*dict.fromkeys(kept.values()), *returns.sentences()]
     seen = read_resources(session)
     if record.problem:
@@ -292,7 +318,7 @@ def _return_to_service(
     started = _start_stopped_guests(work, seen, report, check, but=later)
     enabled = bool(give_back_unneeded(work, report, check=check).given)
     modes = _maintenance_in_force(work)
-    flags = (*modes, *(loan.flag for loan in work.ha_loans))
+    flags = (*modes, *_flags_of_ha(work.record))
     step = record.step if record.data else step
     is_outdated = (flags, step) != (record.flags, record.step) or record.settled
     if not check and (work.found or started) and is_outdated:
@@ -313,6 +339,14 @@ def _return_to_service(
         result = undo_changes(work.require_lease(), report).added_to(result)
     away = [guest for guest, _home in _guests_away(record, seen)]
     return resume_left_paused(work.records, away, check=check).added_to(result)
+
+
+def _flags_of_ha(record: WorkRecord) -> list[RecordFlag]:
+    """Return the flags of what is still turned off in HA, with the limits for the guests that lack their failback."""
+    flags = [loan.flag for loan in loans_of_kind(record, RULE_DISABLED, FAILBACK_OFF, BALANCER_OFF)]
+    if loans_of_kind(record, FAILBACK_OFF):
+        flags += [flag for flag in record.flags if flag.kind == RETURN_LIMIT]
+    return flags
 
 
 def _start_stopped_guests(

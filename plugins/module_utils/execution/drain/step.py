@@ -15,6 +15,7 @@ from ...common.propstring import natural_sort_key
 from ...common.quantity import format_count
 from ...model.records.record import planned_memory
 from ...planning.drain import plan_drain
+from ...planning.loans.way_home import limit_flags
 from ...planning.placement.capacity import NO_MEMORY
 from ...planning.placement.plan import Fate, Move
 from ...planning.placement.progress import FAILED, MAINTENANCE
@@ -30,13 +31,13 @@ from ..executor.other_runs import OtherRuns
 from ..executor.state import RunState
 from ..executor.view import ClusterView
 from ..guest.discs import report_ejected, take_out
-from ..loans.balancer import pause_auto_rebalance
 from ..loans.failback import borrow_failback, failback_loans
 from ..loans.ha_rules import disable_rules
 from ..loans.lender import Lender
 from ..locate import LIST_LAG_S
 from ..power.reading import POLL
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
+from .balancer import needs_pause, pause_balancer
 from .record import DrainRecord
 from .request import DrainRequest
 from .result import total_progress_row
@@ -97,7 +98,7 @@ class DrainStep:
         self.arrivals = Arrivals(view, state.nodes, 0.0 if self.resumed else self.started + CORDON_LAG_S)
         self.shutdowns: StepRunner | None = None
         self.time_left = TimeLeft(state)
-        self.over = self._moved = False
+        self.over = self._moved = self._has_paused = False
         self.lender = Lender(work.records, work.require_lease, report, host=request.shell)
         self._relaxed: set[str] = set()
         self._steered: set[str] = set()
@@ -115,6 +116,7 @@ class DrainStep:
                 # A guest that has just restarted is still listed as stopped. It would count against its budget, and
                 # the next plan would move such a VM in the wrong way.
                 self.arrivals.quiet_at = self.session.clock.monotonic() + LIST_LAG_S
+            self._pause_balancer()
             self._relax_rules()
             self._turn_failback_off()
             self.moves.poll()
@@ -170,17 +172,21 @@ class DrainStep:
         """Keep HA from bringing back the guests that are about to leave their preferred node."""
         entries = (entry for entry in self.state.entries.values() if entry.open and entry.move.steered)
         if sids := {entry.guest.sid for entry in entries} - self._steered:
-            self._pause_balancer()
-            borrow_failback(self.lender, failback_loans(self.session, sids))
+            loans = failback_loans(self.session, sids)
+            limits = [] if self.work.borrowed else limit_flags(self.request.policy, loans)
+            borrow_failback(self.lender, loans, limits)
             self._steered |= sids
             self.view.expire()
 
     def _pause_balancer(self) -> None:
-        """Keep HA's balancer from bringing back the guests that lack their failback."""
-        # Without the pause, the drain migrates such a guest again.
-        if self.request.pauses_balancer and pause_auto_rebalance(self.lender):
+        """Keep HA's balancer from bringing guests back to the node. It would reboot a container's partners."""
+        if self._has_paused or not self.state.nodes:
+            return
+        moves = (entry.move for entry in self.state.entries.values() if entry.open)
+        if needs_pause(self.request, moves, self.view.cached_state().guests):
             until = f"{self.state.node} is in maintenance mode" if self.request.switches_mode else "the guests are back"
-            self.moves.report.say(f"  HA's balancer is paused until {until}")
+            pause_balancer(self.work, self.moves.report, until)
+            self._has_paused = True
 
     def pause(self) -> float:
         return POLL if self.moves.over else self.moves.pause()

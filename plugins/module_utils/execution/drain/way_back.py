@@ -34,18 +34,19 @@ from ...planning.ha_returns import (
 from ...planning.loans.kinds import KINDS
 from ...planning.loans.loan import Loan, loans_of_kind
 from ...planning.loans.surroundings import Surroundings
+from ...planning.loans.way_home import limit_flags
 from ...planning.placement.affinity import Affinity
 from ...work.engine import wait
 from ...work.report import Report
 from ..executor import maintenance
 from ..guest.debts import debts_for_departures
-from ..loans.balancer import pause_auto_rebalance
 from ..loans.failback import borrow_failback, failback_loans, may_borrow_failback
 from ..loans.give_back import give_back
 from ..loans.lender import Lender
 from ..loans.surroundings import read_surroundings, with_ha_config
 from ..locate import find_node, read_resources
 from ..node.host import Host
+from .balancer import pause_balancer
 from .maintenance_mode import is_worth_waiting_for, with_switch
 from .prepare import planning_snapshots, resolve_guests
 from .record import DrainRecord
@@ -112,8 +113,8 @@ class WayBack:
         host = mode.shell(work.session, work.subject)
         foreseen = mode.foresee(work.session, wish, host)
         held = self._hold_objected() if foreseen["changed"] else set()
-        if held or loans_of_kind(work.record, FAILBACK_OFF):
-            self.pause_balancer()
+        if not work.record.settled:
+            pause_balancer(work, self.report, "the guests are back", check=self.check)
         if self.check:
             self.switch, work.leaves_maintenance = foreseen, True
             for guest in self.returning:
@@ -174,17 +175,6 @@ class WayBack:
             return []
         state = self._read_state(managed)
         return [guest for guest in managed if not starts_in_maintenance(state, guest, self.request.policy.judge.accept)]
-
-    def pause_balancer(self) -> bool:
-        """Keep the balancer from taking the guests home that lack their failback. It reboots a container's partners.
-
-        :return: whether that is a change.
-        """
-        work = self.work
-        changes = pause_auto_rebalance(Lender(work.records, None if self.check else work.require_lease, self.report))
-        if changes:
-            self.report.say(f"  HA's balancer {'will be' if self.check else 'is'} paused until the guests are back")
-        return changes
 
     def _await_node(self, mode: ModeOptions) -> None:
         """Wait for a node that reboots. It cannot be checked before."""
@@ -279,7 +269,8 @@ class WayBack:
             lease = work.require_lease()
             debts = debts_for_departures(work.records, lease.record, homes, state.config)
             lease.save(away=merge_recorded_guests(lease.record.away, debts))
-            borrow_failback(Lender(work.records, work.require_lease, self.report), loans)
+            lender = Lender(work.records, work.require_lease, self.report)
+            borrow_failback(lender, loans, limit_flags(self.request.policy, loans))
         return held
 
     def _switch_off(

@@ -15,17 +15,16 @@ from typing import Any
 from ...api.errors import MobilityError
 from ...api.session import Session
 from ...common.ignoring import ignoring
-from ...model.records.record import BALANCER_OFF, FAILBACK_OFF
+from ...model.records.record import FAILBACK_OFF
 from ...planning.loans.loan import loans_of_kind
 from ...planning.placement.plan import Fate, parse_plan
 from ...work.report import Report
 from ..executor import maintenance
 from ..executor.safe_switch import require_safe_switch
 from ..guest.closing import take_closing_look
-from ..loans.give_back import give_back
-from ..loans.lender import Lender
 from ..node.host import Host
 from . import drain
+from .balancer import resume_balancer, resuming_after_failure
 from .borrowed import describe_borrowed
 from .maintenance_mode import with_switch
 from .prepare import resolve_guests
@@ -54,19 +53,14 @@ def leave_service(session: Session, request: DrainRequest, report: Report, *, ch
         if mode.is_delegated:
             result["switch_due"] = {"active": True}
         else:
-            result = turn_mode_on(session, wish, host, result, report)
-        result["changed"] |= _resume_balancer(work, report)
-        result["warnings"] += describe_borrowed(work.subject, work.ha_loans)
+            with resuming_after_failure(work, report):
+                result = turn_mode_on(session, wish, host, result, report)
+        # No call of the module follows a delegated switch.
+        returns = resume_balancer(work, report, is_in_mode=True)
+        result["changed"] |= bool(returns.given)
+        result["warnings"] += returns.sentences(with_commands=False)
+        result["warnings"] += describe_borrowed(work.record)
     return result
-
-
-def _resume_balancer(work: DrainRecord, report: Report) -> bool:
-    """End the pause of HA's balancer, and return whether that has changed it."""
-    lender = Lender(work.records, work.require_lease, report)
-    returns = give_back(lender, loans_of_kind(work.record, BALANCER_OFF), is_ending=True, tolerated=[BALANCER_OFF])
-    lender.forget(returns.settled)
-    work.session.written.warnings += returns.sentences(with_commands=False)
-    return bool(returns.given)
 
 
 def turn_mode_on(

@@ -18,15 +18,19 @@ from ...api.read import datacenter_options
 from ...api.session import Session
 from ...common.ignoring import ignoring
 from ...common.propstring import parse_bool
+from ...common.quantity import join_with_and
 from ...model.cluster.datacenter import WantedOptions, current_options, format_property
 from ...model.records.record import BALANCER_OFF
 from ...model.software.release import parse_version
+from ...planning.loans.balancer import vms_kept_with_containers
 from ...planning.loans.loan import AUTO_REBALANCE, BALANCER_KEYS, Loan
+from ...planning.loans.surroundings import Surroundings
 from ...work.record import Records
 from ..datacenter import cluster_options
 from ..datacenter.newest_node import newest_host
 from ..locate import read_resources
 from .lender import Lender
+from .surroundings import with_partners
 
 _REFUSALS = (Blocked, NodeUnreachable, PermissionDenied, Unsupported)
 
@@ -46,25 +50,39 @@ def pause_balancer(lender: Lender, wanted: Collection[str] = BALANCER_KEYS) -> l
     return keys
 
 
-def pause_auto_rebalance(lender: Lender) -> bool:
+def pause_auto_rebalance(lender: Lender, tolerated: tuple[type[MobilityError], ...] = ()) -> bool:
     """Keep the balancer from crossing the migrations of work, and return whether it was turned off now.
 
-    Work that cannot turn it off goes on beside it, with a warning. Check mode only finds out which it would be.
+    Work that may not turn it off goes on beside it, with a warning. Check mode only finds out which it would be.
+
+    :param tolerated: further errors that only cause that warning.
     """
     session = lender.session
-    if not _is_auto_rebalancing(session):
-        return False
+    warned: tuple[type[MobilityError], ...] = (*_REFUSALS, *tolerated)
     try:
-        return bool(pause_balancer(lender, [AUTO_REBALANCE]))
-    except _REFUSALS as error:
-        warning = (
-            f"HA's balancer cannot be paused, and may migrate or restart guests: {error.message} Or turn"
-            " ha-auto-rebalance off yourself, until the work has ended."
-        )
+        return _is_auto_rebalancing(session) and bool(pause_balancer(lender, [AUTO_REBALANCE]))
+    except warned as error:
+        warning = f"HA's balancer cannot be paused, and may migrate guests: {error.message} {_advice(session)}"
         if warning not in session.written.warnings:
             lender.report.say(f"  Warning: {warning}", "yellow")
             session.written.warnings.append(warning)
     return False
+
+
+def _advice(session: Session) -> str:
+    """Return what to do about a balancer that stays on, with the VMs that it can reboot."""
+    advice = "Or turn ha-auto-rebalance off yourself, until the work has ended."
+    try:
+        now = with_partners(session, Surroundings(read_resources(session), online=frozenset()))
+    except ApiError:
+        return f"{advice} It is unknown whether it can reboot a VM."
+    labels = [vm.label for vm in vms_kept_with_containers(now)]
+    if not labels:
+        return advice
+    return (
+        f"{advice} It can reboot each VM that an HA rule keeps with a container: {join_with_and(labels)}. From Proxmox"
+        " VE 9.2 on, auto-rebalance=0 on the HA resource of such a VM prevents that for good."
+    )
 
 
 def may_pause_auto_rebalance(records: Records) -> bool:

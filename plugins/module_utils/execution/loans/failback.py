@@ -4,13 +4,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from functools import partial
 
 from ...api import read
 from ...api.session import Session
 from ...model.ha.ha_config import HaRule, bundles
-from ...model.records.record import FAILBACK_OFF
+from ...model.records.record import FAILBACK_OFF, RecordFlag
 from ...model.software.release import parse_version
 from ...planning.loans.loan import Loan
 from ..rights import missing_privileges, read_rights
@@ -22,10 +22,13 @@ def may_borrow_failback(session: Session) -> bool:
     return not missing_privileges(read_rights(session), ["drain.relax"])
 
 
-def borrow_failback(lender: Lender, loans: Collection[Loan]) -> None:
-    """Record loans of :func:`failback_loans`, and then turn their failback off."""
+def borrow_failback(lender: Lender, loans: Collection[Loan], limits: Iterable[RecordFlag] = ()) -> None:
+    """Record loans of :func:`failback_loans`, and then turn their failback off.
+
+    :param limits: the flags of the options that the return of these guests has to obey.
+    """
     if loans:
-        lender.record(loans)
+        lender.record(loans, limits)
     settings = (("", loan.detail) if loan.detail else (loan.subject, "") for loan in loans)
     for sid, group in dict.fromkeys(settings):
         switch_failback(lender, sid, group, on=False)

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from ...api.errors import MaybeSent, MobilityError, NodeUnreachable, PermissionDenied
 from ...api.session import Session
 from ...common.ignoring import ignoring
+from ...model.records.record import RecordFlag
 from ...planning.loans.kinds import as_arguments
 from ...planning.loans.loan import Loan, without_loans
 from ...work.record import Lease, Records
@@ -41,11 +42,11 @@ class Lender:
         if self.require_lease is not None:
             self.session.retry(self.require_lease().check)
 
-    def record(self, loans: Iterable[Loan]) -> None:
-        """Write loans to the record, before the settings are changed."""
+    def record(self, loans: Iterable[Loan], more: Iterable[RecordFlag] = ()) -> None:
+        """Write loans and further flags to the record, before the settings are changed."""
         if self.require_lease is not None:
             lease = self.require_lease()
-            lease.save(flags=tuple(dict.fromkeys([*lease.record.flags, *(loan.flag for loan in loans)])))
+            lease.save(flags=tuple(dict.fromkeys([*lease.record.flags, *(loan.flag for loan in loans), *more])))
 
     def forget(self, loans: Sequence[Loan]) -> None:
         """Take settled loans out of the record."""

@@ -80,6 +80,13 @@ def with_ha_config(session: Session, now: Surroundings) -> Surroundings:
     return replace(now, resources=resources, rules=session.retry(partial(read.ha_rules, session)))
 
 
+def with_partners(session: Session, now: Surroundings) -> Surroundings:
+    """Return the surroundings with the guests that HA keeps together, and those that its balancer leaves alone."""
+    rules = session.retry(partial(read.ha_rules, session))
+    exempt = session.retry(partial(read.exempt_from_balancer, session))
+    return replace(now, rules=rules, exempt_from_balancer=frozenset(exempt))
+
+
 def _is_migrating(session: Session, guest: Guest) -> bool:
     """Return whether a guest migrates. One that HA ignores has its task before it has its lock."""
     if guest.lock == "migrate" or guest.hastate in MOVING:

@@ -16,7 +16,6 @@ from ...model.cluster.condition import Condition
 from ...model.cluster.datacenter import format_property
 from ...model.cluster.resources import Guest
 from ...model.ha.ha_config import HaRule, allowed_nodes, fails_back
-from ...model.ha.manager import MAY_START
 from ...model.ha.timing import HA_ACTS_S
 from ...model.records.left_behind import failback_command
 from ...model.records.record import (
@@ -28,10 +27,11 @@ from ...model.records.record import (
     MAINTENANCE_MODE,
     NOOUT,
     RULE_DISABLED,
+    cordoned_nodes,
 )
 from ...model.records.recovery import holding_recovery_node, recover_node_command
 from ..placement.relaxing import members_sharing_a_node
-from .loan import AUTO_REBALANCE, Loan, loans_of_kind
+from .loan import AUTO_REBALANCE, Loan
 from .surroundings import Surroundings
 
 WHOLE_CEPH = "cluster"
@@ -214,24 +214,9 @@ class Noout(LoanKind):
         return found
 
 
-def _away_without_failback(node: str, now: Surroundings) -> list[Guest]:
-    """Return the started guests whose failback the drain of a node has borrowed, and that it has yet to bring back."""
-    drains = (record for record in now.records if (record.kind, record.subject) == ("drain", node))
-    loans = (loan for record in drains for loan in loans_of_kind(record, FAILBACK_OFF))
-    started = (guest for _loan, guest in _guests_of(loans, now) if guest.hastate in MAY_START)
-    return [guest for guest in started if now.drained_from.get((node, guest.vmid), guest.node) != guest.node]
-
-
-def _drained_nodes_to_spare(loan: Loan, now: Surroundings) -> list[str]:
-    """Return the nodes for which a drain's pause of the balancer lasts. Other drains that lack the mode share it."""
-    if loan.work != "drain":
-        return []
-    others = {record.subject for record in now.records if record.kind == "drain"} - {loan.node}
-    exposed = [node.name for node in now.seen.nodes if node.name in others and not node.maintenance]
-    return exposed if now.is_ending else [loan.node, *exposed]
-
-
 class Balancer(LoanKind):
+    """What other work needs. Whether drains need the pause is the rule of ``balancer.py``."""
+
     def is_in_force(self, loan: Loan, now: Surroundings) -> bool:
         # An older API host does not show the key.
         return not parse_bool(now.crs.get(loan.subject))
@@ -240,14 +225,13 @@ class Balancer(LoanKind):
         for guest in now.seen.guests:
             if guest.managed and (keeping := now.kept_elsewhere(guest)):
                 return _keeps_data(keeping[0])
-        exposed = [name for name in sorted(now.out_of_service) if not now.ha_nodes[name].requested]
+        others = [record for record in now.records if loan.work != "drain" or record.kind == "upgrade"]
+        held = now.out_of_service.intersection(cordoned_nodes(others))
+        exposed = [name for name in sorted(held) if not now.ha_nodes[name].requested]
         if exposed:
             return _unproven(exposed[0])
         if (loan.work, loan.subject) == ("upgrade", AUTO_REBALANCE) and not now.is_ending:
             return Objection("it would cross the migrations of the upgrade", "the upgrade has ended")
-        for node in _drained_nodes_to_spare(loan, now):
-            if away := _away_without_failback(node, now):
-                return Objection(f"it could migrate {away[0].label} back without any check", "that guest is back")
         return None
 
     def advice(self, loans: Sequence[Loan], now: Surroundings) -> dict[str, str]:

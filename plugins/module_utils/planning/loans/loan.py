@@ -20,6 +20,7 @@ from ...model.records.record import (
     MAINTENANCE_MODE,
     NOOUT,
     REMINDER,
+    RETURN_LIMIT,
     RULE_DISABLED,
     RecordFlag,
     WorkRecord,
@@ -111,7 +112,10 @@ def taken_from_ha(record: WorkRecord) -> dict[str, str]:
 def without_loans(flags: Iterable[RecordFlag], loans: Iterable[Loan]) -> tuple[RecordFlag, ...]:
     """Return the flags of a record that no longer owes these loans."""
     settled = {loan.flag for loan in loans}
-    return tuple(flag for flag in flags if flag not in settled)
+    rest = tuple(flag for flag in flags if flag not in settled)
+    if any(flag.kind == FAILBACK_OFF for flag in rest):
+        return rest
+    return tuple(flag for flag in rest if flag.kind != RETURN_LIMIT)
 
 
 def loans_of_nodes(nodes: Mapping[str, NodeProgress]) -> Iterator[Loan]:

@@ -28,6 +28,7 @@ class Surroundings:
     :ivar is_ending: whether the work migrates and reboots nothing more.
     :ivar ha_nodes: the state of each node in HA.
     :ivar migrating: the VMIDs of the guests with a running migration, of those that are concerned.
+    :ivar exempt_from_balancer: the VMIDs of the HA resources with ``auto-rebalance=0``.
     :ivar jobs: the replication jobs by ID, as the nodes of their guests run them.
     :ivar options: the options of the guests that are concerned, by VMID, as far as they can be read.
     :ivar noout: ``cluster`` and ``osd``, as far as Ceph reports such flags; None if it was not asked.
@@ -43,6 +44,7 @@ class Surroundings:
     ha_nodes: Mapping[str, Maintenance] = field(default_factory=dict)
     migrating: frozenset[int] = frozenset()
     crs: Mapping[str, str] = field(default_factory=dict)
+    exempt_from_balancer: frozenset[int] = frozenset()
     jobs: Mapping[str, ReplicationJob] = field(default_factory=dict)
     options: Mapping[int, Mapping[str, str]] = field(default_factory=dict)
     noout: frozenset[str] | None = None

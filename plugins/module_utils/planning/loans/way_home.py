@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Judges whether failback alone brings a guest back to the node that it was drained from."""
+"""Judges whether failback alone brings a guest back to the node that it was drained from, and within its limits."""
 
 from __future__ import annotations
 
@@ -10,9 +10,36 @@ from dataclasses import replace
 from ...common.quantity import format_short_list
 from ...model.cluster.resources import Guest
 from ...model.ha.ha_config import fails_back
-from ...model.records.record import FAILBACK_OFF
+from ...model.records.record import FAILBACK_OFF, RETURN_LIMIT, RecordFlag, WorkRecord
+from ..placement.ha_limits import limits_below
+from ..placement.policy import Policy
 from .loan import Loan
 from .surroundings import Surroundings
+
+_AGAINST_DOWNTIME = ("max_down", "proof")
+
+
+def limit_flags(policy: Policy, loans: Sequence[Loan]) -> list[RecordFlag]:
+    """Return a flag for each option that HA could break if it brought the guests of these loans back by itself."""
+    names = limits_below(policy.limits, from_one_node=len(loans), in_all=len(loans))
+    if any(loan.subject.startswith("vm:") for loan in loans):
+        names += policy.judge.live_options
+    if policy.max_down:
+        names.append("max_down")
+    terms = policy.judge.terms
+    if terms.proof or any(has_proof for _tag, has_proof in terms.proof_by_tag):
+        names.append("proof")
+    return [RecordFlag(RETURN_LIMIT, name) for name in names]
+
+
+def recorded_limits(record: WorkRecord) -> list[str]:
+    """Return the options of a drain that HA's failback would not obey."""
+    return [flag.subject for flag in record.flags if flag.kind == RETURN_LIMIT]
+
+
+def limits_that_keep_failback(record: WorkRecord) -> list[str]:
+    """Return those of them that keep a service up. The guests of such a drain are not left to HA."""
+    return [name for name in recorded_limits(record) if name in _AGAINST_DOWNTIME]
 
 
 def why_not_straight_home(node: str, loans: Sequence[Loan], now: Surroundings, guest: Guest) -> str:

@@ -40,12 +40,17 @@ def running_at_once(state: ClusterState, sources: Iterable[str]) -> list[int]:
 
 def exceeded_limits(state: ClusterState, sources: Collection[str], limits: ParallelLimits) -> list[str]:
     """Return the limits that the user has set, and that HA exceeds if it sends guests of these nodes to one target."""
-    usual = ParallelLimits()
     counts = running_at_once(state, sources)
+    return limits_below(limits, from_one_node=max(counts, default=0), in_all=sum(counts))
+
+
+def limits_below(limits: ParallelLimits, *, from_one_node: int, in_all: int) -> list[str]:
+    """Return the limits that the user has set, and that so many migrations to one target exceed."""
+    usual = ParallelLimits()
     rows = (
-        ("parallel", limits.source, usual.source, max(counts, default=0)),
-        ("parallel_target", limits.target, usual.target, sum(counts)),
-        ("parallel_cluster", limits.cluster, usual.cluster, sum(counts)),
+        ("parallel", limits.source, usual.source, from_one_node),
+        ("parallel_target", limits.target, usual.target, in_all),
+        ("parallel_cluster", limits.cluster, usual.cluster, in_all),
     )
     return [name for name, limit, default, count in rows if limit != default and 0 < limit < count]
 

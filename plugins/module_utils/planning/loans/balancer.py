@@ -1,0 +1,72 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""When a drain needs HA's balancer paused. The manual has the same table."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from ...model.cluster.resources import Guest
+from ...model.ha.manager import MAY_START
+from ...model.records.record import EMPTIED, FAILBACK_OFF, RecordFlag, WorkRecord
+from .kinds import Objection
+from .loan import loans_of_kind
+from .surroundings import Surroundings
+
+
+@dataclass(frozen=True, slots=True)
+class DrainStatus:
+    """What the balancer's rule needs to know of one drain.
+
+    :ivar is_switching: whether a task runs that will turn maintenance mode on, or that ends it for a return.
+    :ivar awaits_return: whether the drain has borrowed failback, and waits for its first return.
+    :ivar vm_at_risk: the label of a VM that is kept with a container, and stays away without its failback.
+    """
+
+    node: str
+    is_switching: bool = False
+    is_in_mode: bool = False
+    awaits_return: bool = False
+    vm_at_risk: str = ""
+
+
+def reason_to_pause(drain: DrainStatus) -> Objection | None:
+    """Return why the balancer is paused for a drain; None if it is on. The first rule that applies wins."""
+    if drain.is_switching:
+        return Objection(f"a task is draining or returning {drain.node}", "that task has ended")
+    if drain.is_in_mode:
+        return None
+    if drain.awaits_return:
+        return Objection(f"it could migrate guests back to {drain.node} without any check", "they are back")
+    if drain.vm_at_risk:
+        return Objection(f"it could migrate {drain.vm_at_risk} back without any check", "that guest is back")
+    return None
+
+
+def status_of_drain(record: WorkRecord, now: Surroundings, *, is_running: bool) -> DrainStatus:
+    """Return the status of a recorded drain. Its record does not say what a running task is going to switch."""
+    node, homes = record.subject, record.homes
+    borrowed = {loan.subject for loan in loans_of_kind(record, FAILBACK_OFF)}
+    is_out_of_service = bool(record.cordoned) or RecordFlag(EMPTIED, node) in record.flags
+    away = (vm for vm in vms_kept_with_containers(now) if homes.get(vm.vmid, vm.node) != vm.node)
+    at_risk = [vm.label for vm in away if borrowed & now.bundle_of(vm.sid)]
+    return DrainStatus(
+        node,
+        is_switching=is_running,
+        is_in_mode=node in now.ha_nodes and now.ha_nodes[node].requested,
+        awaits_return=bool(borrowed) and is_out_of_service,
+        vm_at_risk=next(iter(at_risk), ""),
+    )
+
+
+def vms_kept_with_containers(now: Surroundings) -> list[Guest]:
+    """Return the VMs that the balancer can reboot. It relocates a container, and its partners in the same way."""
+    started = {guest.sid: guest for guest in now.seen.guests if guest.hastate in MAY_START}
+    found = []
+    for guest in started.values():
+        partners = [started[sid] for sid in now.bundle_of(guest.sid) if sid in started]
+        has_container = any(partner.type == "lxc" for partner in partners)
+        is_exempt = any(partner.vmid in now.exempt_from_balancer for partner in partners)
+        if guest.type == "qemu" and has_container and not is_exempt:
+            found.append(guest)
+    return found

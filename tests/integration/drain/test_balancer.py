@@ -1,0 +1,119 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""HA's balancer reboots no VM beside a drain or a return, and is on afterwards."""
+
+from unittest import mock
+
+import pytest
+
+from ansible_collections.pve.mobility.plugins.module_utils.execution.drain import way_out
+from tests.helpers.by_token import succeeds
+from tests.helpers.ha_rules import places, prefers, tasks, together
+from tests.helpers.inprocess import Killed
+from tests.helpers.recovery_case import kill, recover
+from tests.helpers.wire import scratch
+from tests.integration.drain.role_case import BALANCED, CONTAINER, drained, is_balanced, role, start
+
+pytestmark = pytest.mark.main_path
+PAIR = {100: {"memory": "8G"}, 200: CONTAINER | {"memory": "8G"}}
+BALLAST = {vmid: {"node": f"pve{2 + vmid % 2}", "ha": False, "memory": "8G"} for vmid in range(120, 124)}
+SLOW_COPY = {130: {"ha": False, "disk": "tank:200G", "memory": "1G"}}
+SLOW_STARTS = {vmid: {"ha": False, "usb0": "host=1234:5678", "startup": f"order={vmid},up=60"} for vmid in (130, 131)}
+NO_PREFERENCE = {"nodes": prefers("vm:100,ct:200", "pve1,pve2", strict=True), "pair": together("vm:100,ct:200")}
+PREFERENCE = {"home": prefers("vm:100"), "pair": together("vm:100,ct:200")}
+
+
+@pytest.fixture(autouse=True)
+def _own_folder():
+    with scratch():
+        yield
+
+
+def cluster(more, rules=NO_PREFERENCE, **options):
+    return start(PAIR | BALLAST | more, rules, datacenter=BALANCED, **options)
+
+
+def reboots(lab):
+    return [item for item in tasks(lab, "qmshutdown", "qmstop") if item.id == "100"]
+
+
+def test_a_drain_with_the_mode_pauses_it_beside_a_slow_copy():
+    lab = cluster(SLOW_COPY)
+    assert role(lab, "drained", maintenance=True)["warnings"] == []
+    assert reboots(lab) == [] and len(tasks(lab, "vzshutdown")) == 1 and is_balanced(lab)
+
+
+def test_a_return_pauses_it_without_borrowed_failback():
+    lab = cluster(SLOW_STARTS)
+    role(lab, "drained", maintenance=True, pinned="auto")
+    assert role(lab, "returned", pinned="auto")["warnings"] == []
+    assert reboots(lab) == [] and places(lab)[100] == "pve1" and is_balanced(lab)
+    assert succeeds(lab, "status_info")["work"] == []
+
+
+@pytest.mark.parametrize("state", ["drained", "returned"])
+def test_a_failed_task_resumes_it(state):
+    lab = cluster(SLOW_COPY)
+    if state == "returned":
+        role(lab, "drained", maintenance=True)
+    result = role(lab, state, maintenance=True, timeout="40s")
+    assert result["failure"]["kind"] == "timeout" and is_balanced(lab) and "balancer" not in result["msg"]
+
+
+@pytest.mark.parametrize("state", ["drained", "returned", "restored", "abandoned"])
+def test_each_end_of_a_killed_drain_without_failback_resumes_it(state):
+    lab = cluster({})
+    with mock.patch.object(way_out, "turn_mode_on", side_effect=Killed), pytest.raises(Killed):
+        role(lab, "drained", maintenance=True)
+    assert not is_balanced(lab)
+    assert not role(lab, state, maintenance=True).get("failed") and is_balanced(lab)
+
+
+@pytest.mark.parametrize("state", ["returned", "abandoned"])
+def test_guests_that_it_cannot_reboot_stay_away_with_the_balancer_on(state):
+    lab = drained({100: {}, 101: {}}, datacenter=BALANCED)
+    warnings = role(lab, state, exclude=["101"])["warnings"]
+    assert is_balanced(lab) and not any("ha-auto-rebalance" in text for text in warnings)
+
+
+@pytest.mark.parametrize("is_exempt", [False, True])
+def test_a_pair_that_stays_away_keeps_it_paused_unless_it_is_exempt(is_exempt):
+    lab = cluster({}, PREFERENCE)
+    role(lab, "drained", pinned="auto", require_empty=True)
+    if is_exempt:
+        lab.put("/cluster/ha/resources/vm:100", {"auto-rebalance": 0})
+    warnings = role(lab, "returned", exclude=["100", "200"])["warnings"]
+    lab.advance(600)
+    assert reboots(lab) == [] and is_balanced(lab) == is_exempt
+    assert any("ha-auto-rebalance" in text for text in warnings) != is_exempt
+    role(lab, "returned")
+    assert is_balanced(lab)
+
+
+def test_a_refused_pause_names_the_vms_that_can_be_rebooted():
+    lab = cluster({101: {}}, release=9.2, nodes=["pve1", "pve2", "pve3", "pve4"])
+    kill(lab, "pve4", seconds=300)
+    (warning,) = role(lab, "drained", maintenance=True)["warnings"]
+    assert "100 vm100" in warning and "vm101" not in warning and "auto-rebalance=0" in warning
+
+
+def test_a_failed_write_of_the_pause_fails_no_drain():
+    lab = cluster({}, faults=[{"match": {"method": "PUT", "path": "/cluster/options"}, "effect": {"status": 500}}])
+    result = role(lab, "drained", maintenance=True)
+    assert not result.get("failed") and any("cannot be paused" in text for text in result["warnings"])
+
+
+def test_a_recovery_that_keeps_no_data_prolongs_no_pause():
+    lab = cluster({140: {"node": "pve4", "ha": False}}, nodes=["pve1", "pve2", "pve3", "pve4"])
+    kill(lab, "pve4", seconds=400)
+    recover(lab, node="pve4", powered_off=["pve4"])
+    assert not role(lab, "drained", maintenance=True).get("failed") and is_balanced(lab)
+
+
+def test_a_vm_that_ha_relocates_is_reported_as_restarted():
+    lab = start(PAIR, NO_PREFERENCE)
+    lab.post("/cluster/ha/resources/ct:200/relocate", {"node": "pve2"})
+    while not reboots(lab):
+        lab.advance(1)
+    (row,) = (row for row in role(lab, "drained")["moves"] if row["vmid"] == 100)
+    assert row["mode"] == "restart" and row["downtime_ms"] > 1000
