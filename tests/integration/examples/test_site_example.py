@@ -30,8 +30,10 @@ def site(tmp_path):
 def run(site, **guests):
     (site.folder / "site.yml").write_text((CHECKOUT / "docs/examples/site/site.yml").read_text())
     settings = {"site_replication_schedule": "*/15", "site_replication_rate": 100}
+    # Nothing may connect to a guest.
+    settings["ansible_ssh_executable"] = "/bin/false"
     inventory = site.write("guests.json", {"site_guests": {"hosts": guests, "vars": settings}})
-    return site.run("-i", inventory, "site.yml", "--limit", "site_guests")
+    return site.run("-i", inventory, "site.yml", "--limit", "site_guests", environment=site.lab.environment)
 
 
 def test_a_typo_deletes_nothing_and_a_failing_guest_stops_no_other(site):
