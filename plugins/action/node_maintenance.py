@@ -18,7 +18,7 @@ from ..module_utils.execution.drain.mode_end import read_borrowing_drain
 from ..module_utils.surface import Call
 from ..plugin_utils.action import MODULES
 from ..plugin_utils.actions import NodeAction
-from ..plugin_utils.door.entry import enter
+from ..plugin_utils.cluster_access.entry import enter
 from ..plugin_utils.node_host import host_of
 
 

@@ -153,7 +153,7 @@ from ..module_utils.execution.drift.apply import Confirm
 from ..module_utils.execution.drift.apply import run as repair
 from ..module_utils.execution.drift.wanted import WANTED_OPTIONS
 from ..module_utils.execution.move.policy import WHOLE
-from ..module_utils.execution.power.left_off import with_memory
+from ..module_utils.execution.power.left_off import remembering_left_off
 from ..module_utils.inputs.host_facts import port_speeds
 from ..module_utils.surface import Call, main
 from ..module_utils.work.record import RECORD_OPTIONS
@@ -182,7 +182,7 @@ def work(call: Call, confirm: Confirm | None = None, how_to_allow: str = "") -> 
         confirm=confirm if call.params["ask"] else None,
         how_to_allow=how_to_allow,
     )
-    return with_memory(call.session, run)
+    return remembering_left_off(call.session, run)
 
 
 if __name__ == "__main__":

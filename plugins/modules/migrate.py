@@ -349,7 +349,7 @@ from ..module_utils.argument_spec import FINDINGS, spec
 from ..module_utils.execution.executor.migrate import choose_guests, migrate
 from ..module_utils.execution.move.policy import WHOLE, parse_move_policy
 from ..module_utils.execution.move.request import from_options
-from ..module_utils.execution.power.left_off import with_memory
+from ..module_utils.execution.power.left_off import remembering_left_off
 from ..module_utils.old_calls.handles import await_move
 from ..module_utils.old_calls.short_calls import FOLLOW
 from ..module_utils.surface import Call, main
@@ -380,7 +380,7 @@ def work(call: Call) -> dict[str, Any]:
     run = partial(
         migrate, call.session, guests, request, policy, call.report, check=call.check, wait=call.params["wait"]
     )
-    return with_memory(call.session, run)
+    return remembering_left_off(call.session, run)
 
 
 if __name__ == "__main__":

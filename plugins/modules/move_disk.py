@@ -240,7 +240,7 @@ from functools import partial
 from typing import Any
 
 from ..module_utils.argument_spec import FINDINGS, spec
-from ..module_utils.execution.power.left_off import with_memory
+from ..module_utils.execution.power.left_off import remembering_left_off
 from ..module_utils.execution.storage.move_disk import run as move_disk
 from ..module_utils.execution.storage.request import from_options
 from ..module_utils.old_calls.short_calls import FOLLOW, FOR_SECONDS, short_calls
@@ -269,7 +269,7 @@ SPEC = spec(
 def work(call: Call) -> dict[str, Any]:
     request = from_options(call.params)
     run = partial(move_disk, call.session, request, call.report, check=call.check, wait=call.params["wait"])
-    return with_memory(call.session, run)
+    return remembering_left_off(call.session, run)
 
 
 if __name__ == "__main__":

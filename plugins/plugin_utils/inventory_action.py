@@ -14,7 +14,7 @@ from ..module_utils.execution.node.host import Host
 from ..module_utils.inputs.guests import typed_guest_names
 from ..module_utils.surface import Call, Work
 from .action import Action, ClusterAccess
-from .door.entry import enter
+from .cluster_access.entry import enter
 from .inventory_shell import InventoryShell, left_out_warning
 from .run_marks import read_note, write_note
 

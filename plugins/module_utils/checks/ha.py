@@ -9,7 +9,7 @@ from dataclasses import replace
 
 from ..common.propstring import natural_sort_key
 from ..model.cluster.resources import Guest
-from ..model.ha.ha_config import HaRule, allowed_nodes, bundles, rivals_of
+from ..model.ha.ha_config import HaRule, allowed_nodes, partner_groups, rivals_of
 from ..model.ha.manager import MOVING, HaStatus, Service
 from ..model.moves.move import MoveFacts
 from ..model.moves.predicted_precondition import enforces_node_affinity, nodes_barred_by_affinity
@@ -326,5 +326,5 @@ def _holds_its_node(ha: HaStatus, rival: Guest) -> bool:
 def _rivals(move: MoveFacts) -> Iterator[Guest]:
     """Yield the HA-managed guests that a negative resource affinity separates from the guest and its partners."""
     rules = move.state.ha_rules
-    guests = map(move.state.guest_of, sorted(rivals_of(move.guest.sid, rules, bundles(rules))))
+    guests = map(move.state.guest_of, sorted(rivals_of(move.guest.sid, rules, partner_groups(rules))))
     yield from filter(move.state.managed, filter(None, guests))

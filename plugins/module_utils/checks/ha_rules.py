@@ -54,19 +54,19 @@ class RuleChange:
         return [rule for rule in self.affinities if not rule.positive]
 
     @cached_property
-    def bundles(self) -> list[tuple[set[str], list[HaRule]]]:
+    def partner_groups(self) -> list[tuple[set[str], list[HaRule]]]:
         """Resources that stay together, also through several rules, each with these rules."""
-        bundles: list[tuple[set[str], list[HaRule]]] = []
+        partner_groups: list[tuple[set[str], list[HaRule]]] = []
         for rule in self.affinities:
             if not rule.positive:
                 continue
             sids, rules = set(rule.sids), [rule]
-            for touched in [bundle for bundle in bundles if bundle[0] & sids]:
-                bundles.remove(touched)
+            for touched in [group for group in partner_groups if group[0] & sids]:
+                partner_groups.remove(touched)
                 sids.update(touched[0])
                 rules += touched[1]
-            bundles.append((sids, rules))
-        return bundles
+            partner_groups.append((sids, rules))
+        return partner_groups
 
     def conflict(self, rules: Iterable[HaRule], message: str, remedy: str) -> Iterator[Finding]:
         """Yield a blocking finding if the rule to be written is among the conflicting rules.
@@ -107,7 +107,7 @@ def check_rule_sizes(change: RuleChange) -> Iterator[Finding]:
 
 def check_together_and_apart(change: RuleChange) -> Iterator[Finding]:
     """Report guests that one rule keeps apart and others keep together."""
-    for sids, together in change.bundles:
+    for sids, together in change.partner_groups:
         for rule in change.apart:
             both = sorted(sids.intersection(rule.sids))
             if len(both) > 1:
@@ -131,7 +131,7 @@ def check_equal_priorities(change: RuleChange) -> Iterator[Finding]:
 
 def check_one_node_rule_together(change: RuleChange) -> Iterator[Finding]:
     """Report guests that stay together, but are in different node affinity rules."""
-    for sids, together in change.bundles:
+    for sids, together in change.partner_groups:
         places = change.node_rules_of(sids)
         if len(places) > 1:
             message = (

@@ -25,9 +25,9 @@ def check_ha_partners(
     :param own: the IDs of the findings that block the guest itself, which are not reported again.
     """
     known = set(own)
-    for along in partner_moves(move):
-        partner, target = along.guest, move.target
-        for finding in judge(along):
+    for of_partner in partner_moves(move):
+        partner, target = of_partner.guest, move.target
+        for finding in judge(of_partner):
             if finding.severity is Severity.BLOCK and finding.id not in known:
                 yield PARTNER_STUCK.found(
                     f"{partner.label} has to migrate together with {move.guest.label} to {target.name}, and cannot:"
@@ -66,5 +66,5 @@ def _partner_move(move: MoveFacts, partner: Guest) -> MoveFacts:
         with_local_disks=True,
         storage_map={},
         arriving=move.arriving | {move.guest.vmid},
-        along=True,
+        as_partner=True,
     )

@@ -77,7 +77,7 @@ def check_target_replica(move: MoveFacts) -> Iterator[Finding]:
     if not jobs or not has_nothing_to_replicate(move.state, move.guest.vmid):
         yield _no_replica_finding(move)
     elif move.live:
-        message = _empty_jobs_finding(move.guest, jobs).message + (_FORCED if move.along else "")
+        message = _empty_jobs_finding(move.guest, jobs).message + (_FORCED if move.as_partner else "")
         yield MISSING.found(message, EMPTY.remedy, guest=move.guest.vmid, node=move.target.name, replicas=[])
 
 
@@ -195,7 +195,7 @@ def _no_replica_finding(move: MoveFacts) -> Finding:
             replicas=known,
         )
     to = f"to {replicas}" if known else "by a job that is being removed"
-    forced = _FORCED if move.along else ""
+    forced = _FORCED if move.as_partner else ""
     ways = [f"migrate it to {replicas}"] if known else []
     ways.append(f"add a replication job to {move.target.name} first")
     if not move.managed:

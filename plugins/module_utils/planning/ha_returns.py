@@ -28,7 +28,7 @@ def as_in_service(state: ClusterState, name: str) -> ClusterState:
 def objections_to_returns(state: ClusterState, node: str, guests: Sequence[Guest], policy: Policy) -> dict[int, str]:
     """Return by VMID what harm HA would do if it migrated these guests to the node by itself."""
     affinity = Affinity.of(state)
-    homes = {vmid: node for guest in guests for vmid in affinity.unit(guest.vmid)}
+    homes = {vmid: node for guest in guests for vmid in affinity.partner_group(guest.vmid)}
     plan = plan_return(as_in_service(state, node), homes, policy)
     stays = {stay.guest: stay.why for stay in plan.stays}
     containers = [guest.vmid for guest in guests if guest.type == "lxc"]
@@ -68,10 +68,10 @@ def guests_of_balancer(state: ClusterState, name: str, exempt: Collection[int]) 
     there = {guest.vmid for guest in state.guests_on(name)} & running
     found = []
     for guest in filter(None, map(state.guest, sorted(running - there))):
-        unit = running.intersection(affinity.unit(guest.vmid))
-        has_rival = any(there.intersection(affinity.apart.get(vmid, ())) for vmid in unit)
+        partner_group = running.intersection(affinity.partner_group(guest.vmid))
+        has_rival = any(there.intersection(affinity.apart.get(vmid, ())) for vmid in partner_group)
         is_preferred = name in allowed_nodes(state.rules_of(guest.sid), nodes, failback=True)
-        if is_preferred and not has_rival and unit.isdisjoint(exempt):
+        if is_preferred and not has_rival and partner_group.isdisjoint(exempt):
             found.append(guest)
     return found
 

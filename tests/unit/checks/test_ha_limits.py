@@ -32,7 +32,7 @@ def judged(ways, max_workers=4, **options):
         "start": 0,
     }
     moves = [
-        Move(id=vmid, guest=vmid, mode=Mode.ONLINE, how=how, along=100 if how is How.ALONG else None, **usual)
+        Move(id=vmid, guest=vmid, mode=Mode.ONLINE, how=how, along=100 if how is How.AS_PARTNER else None, **usual)
         for vmid, how in enumerate(ways, 100)
     ]
     return PreflightVerdict("", tuple(ignored_limit_findings(moves, state, parse_move_policy(options))))
@@ -49,7 +49,7 @@ FIXTURES = [Fixture("ha-ignores-limits", lambda: judged(BY_MODE, parallel=1), la
         (BY_MODE, {"parallel": 1, "accept": ["ha-ignores-limits"]}, []),
         ((How.MAINTENANCE, How.FAILBACK), {"parallel_cluster": 1}, []),
         ((How.REQUEST, How.REQUEST), {"parallel": 1, "max_pause": 1}, []),
-        ((How.REQUEST, How.ALONG), {"parallel_target": 1}, ["parallel_target"]),
+        ((How.REQUEST, How.AS_PARTNER), {"parallel_target": 1}, ["parallel_target"]),
     ],
 )
 def test_the_warning_names_the_limits(ways, options, ignored):

@@ -7,8 +7,8 @@ from types import SimpleNamespace
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Conflict
-from ansible_collections.pve.mobility.plugins.plugin_utils.door.advice import tunnel_advice
-from ansible_collections.pve.mobility.plugins.plugin_utils.door.choice import (
+from ansible_collections.pve.mobility.plugins.plugin_utils.cluster_access.advice import tunnel_advice
+from ansible_collections.pve.mobility.plugins.plugin_utils.cluster_access.choice import (
     HostKind,
     NoApiHost,
     NoCluster,

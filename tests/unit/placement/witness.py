@@ -106,7 +106,7 @@ class Witness:
             here = {item.id for item in moves}
             if any(other in here and other not in done for other in move.after):
                 self.trouble.append(f"{move.label} does not wait")
-            if move.along is not None and move.how is How.ALONG and self._leader(moves, move) not in begun:
+            if move.along is not None and move.how is How.AS_PARTNER and self._leader(moves, move) not in begun:
                 self.trouble.append(f"{move.label} goes before the guest that takes it along")
             begun.add(move.id)
             self._look(now, move)

@@ -330,7 +330,7 @@ def _first_sources(moves: Iterable[Move]) -> dict[int, str]:
 
     A guest that moves twice comes from the source of its first move.
     """
-    recorded = [move for move in moves if move.how in (How.REQUEST, How.ALONG) or move.discs]
+    recorded = [move for move in moves if move.how in (How.REQUEST, How.AS_PARTNER) or move.discs]
     return {move.guest: move.source for move in reversed(recorded)}
 
 

@@ -143,7 +143,7 @@ class DrainStep:
         if not entries or not self.arrivals.settled():
             return
         for entry in entries:
-            del self.moves.group.items[entry.move.id]
+            del self.moves.following.items[entry.move.id]
             self.state.change(entry, stage=MAINTENANCE, handle=None)
         self.moves.report.say(f"  HA is migrating {format_count(len(entries), 'guest')}; maintenance mode can start")
 

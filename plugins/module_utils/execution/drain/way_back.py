@@ -264,7 +264,9 @@ class WayBack:
         if loans and not self.check:
             # A request takes stopped partners along too.
             affinity = Affinity.of(state)
-            vmids = {vmid for guest in self.returning if guest.sid in held for vmid in affinity.unit(guest.vmid)}
+            vmids = {
+                vmid for guest in self.returning if guest.sid in held for vmid in affinity.partner_group(guest.vmid)
+            }
             homes = {guest.vmid: node for guest in state.guests if guest.vmid in vmids and guest.node != node}
             lease = work.require_lease()
             debts = debts_for_departures(work.records, lease.record, homes, state.config)

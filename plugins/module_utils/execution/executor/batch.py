@@ -135,7 +135,8 @@ class _Batch:
     thin_space: ThinSpace = field(default_factory=ThinSpace)
 
     @property
-    def is_single(self) -> bool:
+    def has_one_guest(self) -> bool:
+        """Whether the batch is of one guest, which is read in its turn and not planned by a shared snapshot."""
         return len(self.typed) == 1
 
     @property
@@ -217,14 +218,14 @@ class _Batch:
         state = self._read_shared_state(seen)
         guests = list(self.pending.values())
         selection = SelectedMoves(
-            state, guests, self.request, policy=self.policy, is_single=self.is_single, partners=self.partners
+            state, guests, self.request, policy=self.policy, has_one_guest=self.has_one_guest, partners=self.partners
         )
         for move in selection.plan.moves:
             if move.guest in self.partners.unnamed:
                 self.outcomes[move.guest] = outcome_of_unmoved(
                     self.partners.unnamed[move.guest], move.target, move.mode
                 )
-        if self.request.stands_alone and not self.is_single:
+        if self.request.stands_alone and not self.has_one_guest:
             refusals = selection.read_option_refusals(self.session, seen)
             if refusals:
                 self._refuse_all(refusals)
@@ -237,7 +238,7 @@ class _Batch:
                 found.as_dict() for found in judge_cluster_scope(state, self.policy.judge, nodes, guests)
             )
         self.report.findings(of_plan)
-        if not self.is_single:
+        if not self.has_one_guest:
             warn_of_long_step(
                 self.session,
                 self.report,
@@ -259,7 +260,7 @@ class _Batch:
     def _read_shared_state(self, seen: Resources) -> ClusterState:
         """Return the snapshot by which several guests are planned and judged. A single guest is read in its turn."""
         request = self.request
-        if self.is_single or (request.preflight == "skip" and not request.eject):
+        if self.has_one_guest or (request.preflight == "skip" and not request.eject):
             return ClusterState(nodes=seen.nodes, guests=seen.guests)
         guests = self.moving.values()
         with_template = {guest.node for guest in guests if guest.template}
@@ -319,9 +320,9 @@ class _Batch:
             check_sync_and_storage_rights(self.session, self.request, decision.facts)
         except MobilityError as error:
             raise outcome.add_guest_location(decision, error) from None
-        if self.is_single and self.follows:
+        if self.has_one_guest and self.follows:
             warn_of_long_group(self.session, self.report, decision, self.request)
-        unnamed = [move for move in decision.group if move.guest.vmid in self.partners.of(decision.guest.vmid)]
+        unnamed = [move for move in decision.with_partners if move.guest.vmid in self.partners.of(decision.guest.vmid)]
         for move in (decision.facts, *unnamed):
             if (cost := expected_cost(move)).seconds:
                 row = cost.row(move.guest, move.guest.node, decision.target)
@@ -362,7 +363,7 @@ class _Batch:
                 return
             moves.end_open_moves(silence)
         self._note_outcomes(moves)
-        if self.is_single:
+        if self.has_one_guest:
             before = moves.judged_by
         arrivals = {entry.move.guest: entry.target for entry in moves.state.arrived}
         self.thin_space = settle_thin_space(self.session, before, arrivals, self.request, report=self.report)
@@ -399,11 +400,11 @@ class _Batch:
             request=self.request,
             report=self.report,
             fails_at_once=self.fails_at_once,
-            is_single=self.is_single,
+            lacks_estimates=self.has_one_guest,
             ran={vmid for vmid, guest in self.moving.items() if guest.status == "running"},
             unnamed=self.partners.unnamed.keys(),
             # The shared snapshot cannot say whether a task still runs when the guest's turn has come.
-            read_apart={vmid for vmid in self.moving if self.is_single or before.tasks_of(vmid)},
+            read_apart={vmid for vmid in self.moving if self.has_one_guest or before.tasks_of(vmid)},
             follows=self.follows,
         )
 
@@ -412,7 +413,7 @@ class _Batch:
         clock, timeout = self.session.clock, self.request.timeout
         try:
             is_over = poll_until_over(moves, clock, began + timeout if timeout else None, self.report)
-            if not is_over and self.is_single:
+            if not is_over and self.has_one_guest:
                 # The wait before a single migration does not shorten its time.
                 for follower in list(moves.followers.values()):
                     is_over = poll_until_over(moves, clock, follower.moving.asked_at + timeout, self.report)

@@ -96,7 +96,7 @@ def outcome_of_move(entry: DrainMove, start: GuestStart, targets: tuple[str, ...
     facts = {key: value for key, value in entry.row.items() if key in base and key != "mode"}
     diff = {"before": {"node": move.source if moved else node}, "after": {"node": node}}
     result = base | facts | {"changed": moved, "moved": moved, "node": node, "diff": diff}
-    return MigrationOutcome(result, start=replace(start, targets=targets if moved or not move.along else (node,)))
+    return MigrationOutcome(result, start=replace(start, targets=targets if moved or not move.leader else (node,)))
 
 
 def _failure_fields(error: MobilityError) -> Result:

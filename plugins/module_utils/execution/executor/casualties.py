@@ -49,7 +49,7 @@ class Casualties:
         # Deaths have their own limit, and one busy VM says nothing about the next.
         # A group counts once.
         if (
-            not entry.move.along
+            not entry.move.leader
             and isinstance(error, TaskFailed)
             and error.setback.converged
             and not error.setback.died

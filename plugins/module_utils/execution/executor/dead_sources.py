@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 
 from ...api.errors import ApiError
-from ...common.ignoring import ignoring
+from ...common.ignoring import ignoring, log_ignored
 from ...common.quantity import format_short_list
 from ...model.records.recovery import dead_node_remedy
 from ...model.verdicts.final_state import MOST_NAMED
@@ -47,14 +47,24 @@ class DeadSources:
                 yield entry, f"{entry.move.label} is on {guest.node}, which does not answer."
 
     def _read_offline(self) -> list[str]:
-        """Return the sources that are offline. A host without a quorum may itself be the one that is cut off."""
+        """Return the sources of open moves that are known to be offline."""
         sources = {entry.move.source for entry in self.state.entries.values() if entry.open}
-        with ignoring(ApiError):
-            nodes = self.view.seen().nodes if sources else ()
+        if not sources:
+            return []
+        try:
+            nodes = self.view.seen().nodes
             offline = [node.name for node in nodes if node.name in sources and node.status == "offline"]
-            rows = self.view.session.get("/cluster/status") if offline else ()
-            return offline if any(row.get("quorate") for row in rows or ()) else []
-        return []
+            if not offline:
+                return []
+            rows = self.view.session.get("/cluster/status") or ()
+        except ApiError as error:
+            # That the API is silent says nothing about the sources.
+            log_ignored(error)
+            return []
+        if not any(row.get("quorate") for row in rows):
+            # The API host may itself be cut off, and then lists healthy nodes as offline.
+            return []
+        return offline
 
 
 def describe_dead_sources(state: RunState, view: ClusterView) -> list[str]:

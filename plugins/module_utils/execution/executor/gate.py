@@ -35,7 +35,7 @@ from ..move.prepare import MoveDecision, decide_move
 from ..move.request import MoveRequest
 from ..move.same_move import SameMoves
 from ..move.targets import MoveContext
-from .groups import Groups
+from .partner_groups import PartnerGroups
 from .state import RunState
 from .view import ClusterView
 
@@ -66,7 +66,7 @@ class MoveGate:
 
     state: RunState
     view: ClusterView
-    groups: Groups
+    partner_groups: PartnerGroups
     request: MoveRequest
     exact: bool = False
     read_apart: Collection[int] = ()
@@ -139,7 +139,7 @@ class MoveGate:
 
     def _require_possible_budgets(self, guest: Guest, others: MovesInFlight) -> None:
         """Raise :class:`Blocked` if the move exceeds a budget even when all other moves have ended."""
-        ran = {entry.move.guest for entry in self.state.entries.values() if entry.ran or entry.move.along}
+        ran = {entry.move.guest for entry in self.state.entries.values() if entry.ran or entry.move.leader}
         seen = replace(others, landed=others.landed | ran).corrected(self.view.seen())
         restarting = [move.guest for move in self._partners(guest) if move.mode is Mode.RESTART]
         if find_mode(guest, self.request.mode, guest.running) is Mode.RESTART:
@@ -151,7 +151,7 @@ class MoveGate:
         entry = self.state.of_guest(guest.vmid)
         if entry is None:
             return []
-        return [partner.move for partner in self.groups.partners(entry)]
+        return [partner.move for partner in self.partner_groups.partners(entry)]
 
     def _require_budgets(self, guest: Guest, going: Collection[MoveHandle], others: MovesInFlight) -> None:
         """Raise :class:`MustWait` or :class:`OverBudget` if the move would exceed a budget now."""
@@ -231,7 +231,7 @@ class MoveGate:
             if others_were_here or guest.vmid in self._obstacles:
                 self.view.forget()
             seen = self.view.seen()
-            own = {entry.move.guest for entry in self.state.entries.values() if entry.asked or entry.move.along}
+            own = {entry.move.guest for entry in self.state.entries.values() if entry.asked or entry.move.leader}
             own.add(guest.vmid)
             others_move = any(not shows_no_move(other) for other in seen.guests if other.vmid not in own)
             # A container has no lock while it shuts down.

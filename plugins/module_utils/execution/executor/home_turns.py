@@ -11,8 +11,8 @@ from dataclasses import dataclass, field
 
 from ...model.moves.move import Mode
 from ...planning.placement.home import Homes
-from ...planning.placement.progress import ALONG, FAILED, MOVING, DrainMove
-from .groups import Groups
+from ...planning.placement.progress import AS_PARTNER, FAILED, MOVING, DrainMove
+from .partner_groups import PartnerGroups
 from .state import RunState
 from .view import ClusterView
 
@@ -23,7 +23,7 @@ class HomeTurns:
 
     state: RunState
     view: ClusterView
-    groups: Groups
+    partner_groups: PartnerGroups
     _booted_at: dict[int, float] = field(default_factory=dict)
 
     def note_start(self, entry: DrainMove) -> None:
@@ -32,7 +32,7 @@ class HomeTurns:
 
     def awaited_by(self, entry: DrainMove) -> DrainMove | None:
         """Return the move of a guest of another home that is down, if this move would take a guest down too."""
-        if not self.groups.restarting(entry):
+        if not self.partner_groups.restarting(entry):
             return None
         restarts = (item for item in self.state.entries.values() if item.move.mode is Mode.RESTART)
         others = (item for item in restarts if self._home_of(item) != self._home_of(entry))
@@ -46,7 +46,7 @@ class HomeTurns:
 
     def _home_of(self, entry: DrainMove) -> str:
         homes = Homes(self.view.policy.judge.homes, self.state.nodes)
-        return homes.of(entry.move.along or entry.move.guest, entry.move.source)
+        return homes.of(entry.move.leader or entry.move.guest, entry.move.source)
 
     def _is_booting(self, entry: DrainMove) -> bool:
         return self._booted_at.get(entry.move.id, 0.0) > self.view.session.clock.monotonic()
@@ -54,8 +54,8 @@ class HomeTurns:
     def _is_down(self, entry: DrainMove) -> bool:
         if self._is_booting(entry):
             return True
-        if entry.stage == ALONG:
-            return any(member.stage == MOVING for member in self.groups.partners(entry))
+        if entry.stage == AS_PARTNER:
+            return any(member.stage == MOVING for member in self.partner_groups.partners(entry))
         if entry.stage == FAILED and entry.started:
             guest = self.view.guest(entry.move.guest)
             fails_proof = entry.error is not None and bool(entry.error.setback.proof)

@@ -24,11 +24,11 @@ class ChosenGuests:
     """The guests that the option ``guest`` stands for.
 
     :ivar names: their VMIDs or names.
-    :ivar is_single: whether the task names one guest. A selector gets a list as its result, even if it matches one.
+    :ivar names_one_guest: whether the result is that of one guest. A selector gets a list, even if it matches one.
     """
 
     names: Sequence[str]
-    is_single: bool
+    names_one_guest: bool
 
 
 def choose_guests(session: Session, typed: Sequence[str]) -> ChosenGuests:
@@ -37,9 +37,9 @@ def choose_guests(session: Session, typed: Sequence[str]) -> ChosenGuests:
     if names == []:
         raise Invalid("guest is empty. Set it to the ID or name of a guest.")
     if names is not None:
-        return ChosenGuests(names, is_single=len(names) == 1)
+        return ChosenGuests(names, names_one_guest=len(names) == 1)
     selected = select_guests(typed, read_resources(session).guests, "guest")
-    return ChosenGuests([str(guest.vmid) for guest in selected], is_single=False)
+    return ChosenGuests([str(guest.vmid) for guest in selected], names_one_guest=False)
 
 
 def migrate(
@@ -57,12 +57,12 @@ def migrate(
     :param wait: whether to follow the migration of a single guest to its end. Several are always followed.
     :raises MobilityError: the migration of a single guest was refused or has failed.
     """
-    if guests.is_single and request.trim and not wait:
+    if guests.names_one_guest and request.trim and not wait:
         raise Invalid("trim needs the end of the migration, so it does not work with wait: false. Omit one of them.")
     if request.mode == "restart" and not check:
         await_noted_shutdowns(session, guests.names)
     try:
-        if guests.is_single:
+        if guests.names_one_guest:
             request = replace(request, guest=guests.names[0])
             result = migrate_one(session, request, report, check=check, wait=wait, policy=policy)
         else:

@@ -17,7 +17,7 @@ from ...model.moves.move import Mode
 from ...planning.placement.plan import ParallelLimits
 from ...planning.placement.progress import DrainMove
 from ..move.follow import MoveFollower
-from .groups import Groups
+from .partner_groups import PartnerGroups
 from .second_attempts import SecondAttempts
 from .state import RunState
 from .view import ClusterView
@@ -97,7 +97,7 @@ class MoveQueue:
 
     state: RunState
     view: ClusterView
-    groups: Groups
+    partner_groups: PartnerGroups
     limits: ParallelLimits
     order: tuple[int, ...] = ()
     joins_maintenance: Callable[[], bool] = bool
@@ -121,7 +121,7 @@ class MoveQueue:
         :param going: the running moves, by move ID.
         :param tried: the IDs of the moves that are not to be chosen again.
         """
-        passed_over = self.groups.held_back().union(tried)
+        passed_over = self.partner_groups.held_back().union(tried)
         waiting = [
             entry
             for entry in self._waiting_in_order(going)
@@ -131,7 +131,7 @@ class MoveQueue:
             return None
         places = self._slots_used_by(going.values())
         for entry in waiting:
-            if free := self._free_targets(entry, len(self.groups.partners(entry)), places, going):
+            if free := self._free_targets(entry, len(self.partner_groups.partners(entry)), places, going):
                 return entry, free
         return None
 
@@ -152,7 +152,7 @@ class MoveQueue:
         def place(entry: DrainMove) -> tuple[bool, int, bool]:
             move = entry.move
             leaves_link_idle = left[move.source] < enough and (move.replica or move.ha)
-            return move.along is None, rank.get(move.guest, len(rank)), leaves_link_idle
+            return move.leader is None, rank.get(move.guest, len(rank)), leaves_link_idle
 
         return sorted(self.state.waiting, key=place)
 
@@ -193,7 +193,7 @@ class MoveQueue:
         workers = options.max_workers if options is not None else HA_WORKERS
         holding = (item.moving for item in going if not item.landed or item.holds_guest_off)
         moves = [MoveRoute(moving.source, moving.target, moving.ha) for moving in holding]
-        moves += [MoveRoute(source, target, ha=True) for source, target in self.groups.unfollowed()]
+        moves += [MoveRoute(source, target, ha=True) for source, target in self.partner_groups.unfollowed()]
         queue = QUEUE if self._moves_work or self.joins_maintenance() else 1
         return MoveSlots(self.limits, max(1, workers), moves, queue=queue)
 

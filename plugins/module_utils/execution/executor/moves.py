@@ -28,6 +28,7 @@ from ...api.errors import (
 from ...api.session import Session
 from ...checks.condition import LIVE_MOVES_KILL, stranded_finding
 from ...checks.planned import plan_warnings
+from ...common.errors import Setback
 from ...common.failures import GIVEN_UP, cause, keeps_failing
 from ...common.quantity import format_count
 from ...model.cluster.condition import Condition
@@ -36,7 +37,7 @@ from ...model.ha.timing import HA_NOTICES_S, HA_OVERDUE_S
 from ...model.moves.move import Mode, MoveFacts
 from ...model.records.guest_changes import merge_changes
 from ...planning.placement.plan import ParallelLimits
-from ...planning.placement.progress import ALONG, DONE, FAILED, MOVING, WAITING, DrainMove
+from ...planning.placement.progress import AS_PARTNER, DONE, FAILED, MOVING, WAITING, DrainMove
 from ...work.engine import WaitNotice, WorkGroup, wait
 from ...work.owner import NotOwner
 from ...work.record import Lease
@@ -60,10 +61,10 @@ from ..power.owed import OwedStarts
 from .casualties import Casualties
 from .dead_sources import DeadSources
 from .gate import MoveGate, OverBudget, shorten_refusal
-from .groups import Groups
 from .home_turns import HomeTurns
 from .move_queue import MoveQueue
 from .other_runs import OtherRuns
+from .partner_groups import PartnerGroups
 from .replicas import ReplicaUpdates
 from .state import RunState
 from .trial import QemuTrial, TriedQemu, off_after_restart
@@ -91,6 +92,7 @@ class StepMoves:
     :ivar maintenance_follows: whether the caller turns HA maintenance mode on next. That waits for the HA manager, so
         the moves need not.
     :ivar tried_qemu: what earlier steps of the same work have shown about live moves to QEMU versions.
+    :ivar following: the moves in progress, each with its follower.
     :ivar ejecting: the last attempt to move each guest whose discs were to be taken out, by VMID.
     """
 
@@ -105,8 +107,8 @@ class StepMoves:
     order: tuple[int, ...] = ()
     maintenance_follows: bool = False
     tried_qemu: TriedQemu = field(default_factory=TriedQemu)
-    group: WorkGroup[int, MoveFollower] = field(init=False)
-    groups: Groups = field(init=False)
+    following: WorkGroup[int, MoveFollower] = field(init=False)
+    partner_groups: PartnerGroups = field(init=False)
     queue: MoveQueue = field(init=False)
     replicas: ReplicaUpdates = field(init=False)
     casualties: Casualties = field(init=False)
@@ -121,16 +123,16 @@ class StepMoves:
     _notices: dict[int, WaitNotice] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
-        self.groups = Groups(self.state, self.view)
+        self.partner_groups = PartnerGroups(self.state, self.view)
         self.queue = MoveQueue(
-            state=self.state, view=self.view, groups=self.groups, limits=self.limits, order=self.order
+            state=self.state, view=self.view, partner_groups=self.partner_groups, limits=self.limits, order=self.order
         )
-        self.group = WorkGroup(self.session.clock)
+        self.following = WorkGroup(self.session.clock)
         self.casualties = Casualties(self.state, self.view, accepts_deaths=LIVE_MOVES_KILL in self.request.accept)
         self.dead_sources = DeadSources(self.state, self.view)
         self.trial = QemuTrial(self.state, self.view, self.tried_qemu)
-        self.gate = MoveGate(self.state, self.view, self.groups, request=self.request)
-        self.turns = HomeTurns(self.state, self.view, self.groups)
+        self.gate = MoveGate(self.state, self.view, self.partner_groups, request=self.request)
+        self.turns = HomeTurns(self.state, self.view, self.partner_groups)
         self.replicas = ReplicaUpdates(
             session=self.session,
             state=self.state,
@@ -142,7 +144,7 @@ class StepMoves:
     @property
     def followers(self) -> Mapping[int, MoveFollower]:
         """Moves in progress, by number."""
-        return self.group.items
+        return self.following.items
 
     def resume(self) -> None:
         """Follow what was in progress when an earlier run ended."""
@@ -156,8 +158,8 @@ class StepMoves:
                     # This machine was restarted, and its clock with it.
                     moving.asked_at = 0.0
                     moving.calm_since = moving.still_since = moving.master_seen = None
-                self.group.items[entry.move.id] = self._make_follower(moving)
-                self.groups.note_request(entry, moving)
+                self.following.items[entry.move.id] = self._make_follower(moving)
+                self.partner_groups.note_request(entry, moving)
 
     def _arrived_and_stopped_by_owner(self, entry: DrainMove) -> Guest | None:
         """Return the guest of an interrupted restart migration if following that would start it against their wish."""
@@ -189,12 +191,12 @@ class StepMoves:
         self.gate.claims.close()
 
     def pause(self) -> float:
-        return self.group.pause(POLL)
+        return self.following.pause(POLL)
 
     def rows(self) -> list[Row]:
         """Return what has ended since the last call, and the progress of the others."""
         news, self._news = self._news, []
-        return [*news, *self.group.rows()]
+        return [*news, *self.following.rows()]
 
     def poll(self) -> None:
         """Poll the moves that are due, and start others where slots are free.
@@ -235,7 +237,7 @@ class StepMoves:
     # ------------------------------------------------------------ looking
 
     def _poll_followers(self) -> None:
-        for number, follower, error in self.group.poll():
+        for number, follower, error in self.following.poll():
             self._handle_end(self.state.entries[number], follower, error)
             self.gate.claims.drop(follower.moving.vmid)
         self._note_tasks()
@@ -265,8 +267,8 @@ class StepMoves:
         elif isinstance(error, NotOwner):
             raise error
         elif error is not None:
-            self.groups.note_failure(entry)
-            if self.groups.await_repetition(entry, follower, error):
+            self.partner_groups.note_failure(entry)
+            if self.partner_groups.await_repetition(entry, follower, error):
                 self._news.append({**entry.common_row_fields(), "state": "missed", "msg": cause(error.message)})
             elif self._was_overtaken(entry, follower.moving, error):
                 self._overtaken[entry.move.id] += 1
@@ -285,8 +287,8 @@ class StepMoves:
             if follower.moving.restarts_vm:
                 # HA may have relocated a VM that the plan migrates live.
                 row["mode"] = Mode.RESTART.value
-            if entry.move.along:
-                row |= {"along": entry.move.along, "adopted": False}
+            if entry.move.leader:
+                row |= {"along": entry.move.leader, "adopted": False}
             self._durations.append(row["duration_s"])
             self._record_arrival(entry, {**row, "state": "moved", "ran": follower.moving.ran})
 
@@ -348,14 +350,29 @@ class StepMoves:
     def _handle_failure(self, entry: DrainMove, error: MobilityError, targets: tuple[str, ...] = ()) -> None:
         """Record a failed attempt, and queue the move for another target or give it up."""
         self.view.forget()
-        # Read before anything is noted: when nobody answers, this is done once more.
+        # If the API is silent now, this method is called again, and must not count the attempt twice.
         self.view.seen()
-        failed_targets = targets or (entry.target or entry.move.target,)
-        # The HA manager starts its guests itself.
-        ran = entry.handle is not None and entry.handle["was_running"] and not entry.handle["ha"]
-        status, node = error.setback.status, error.setback.node
-        if ran and status == "stopped":
+        setback = error.setback
+        is_left_off = setback.status == "stopped" and _is_ours_to_start(entry)
+        if is_left_off:
             self._record_owed_start(entry)
+        self._record_failed_attempt(entry, error, targets or (entry.target or entry.move.target,))
+        if is_left_off or _is_worse_off(entry, setback):
+            # A further attempt could harm the guest again, or take it from where people will look for it.
+            entry.error = error
+            return self._give_up(entry, error.message)
+        is_cut_short = setback.cancelled or not setback.converged
+        if entry.error is None or is_cut_short or setback.halted:
+            # Otherwise the first failure stays the cause. Other targets are only tried because of it.
+            entry.error = error
+        if self._may_try_again(entry, error):
+            return None
+        if is_cut_short:
+            return self._give_up(entry, error.message)
+        return self._give_up(entry, next(iter(entry.failed.values())))
+
+    def _record_failed_attempt(self, entry: DrainMove, error: MobilityError, targets: tuple[str, ...]) -> None:
+        """Put a move back in the queue without these targets, and report the attempt with its harm."""
         if error.setback.no_start:
             self.state.change(entry, no_start=f"{entry.move.label} did not start on {entry.target}")
             self._limit_harm(entry)
@@ -365,28 +382,24 @@ class StepMoves:
             handle=None,
             asked=False,
             why=error.message,
-            failed=entry.failed | dict.fromkeys(failed_targets, error.message),
+            failed=entry.failed | dict.fromkeys(targets, error.message),
             leftovers=[*entry.leftovers, *error.setback.leftovers],
         )
         if error.setback.died:
-            self.state.change(
-                entry, row={"harm": f"{entry.move.label} crashed in its live migration to {entry.target}"}
-            )
+            harm = f"{entry.move.label} crashed in its live migration to {entry.target}"
+            self.state.change(entry, row={"harm": harm})
             self._limit_harm(entry)
-        self._news.append(
-            {**entry.common_row_fields(), "state": "missed", "target": failed_targets[0], "msg": cause(error.message)}
-        )
-        # Nobody has started it again, or it has left its node and the one that it is on does not answer.
-        lost = (ran and status == "stopped") or (status == "unknown" and node != entry.move.source)
-        lost |= status == "paused" and node != entry.move.source
-        lost |= bool(entry.harm or error.setback.left_off or error.setback.killed)
-        # Other targets are only tried because of the first failure, unless this one has left the guest worse off.
-        is_decisive = lost or not error.setback.converged or error.setback.cancelled
-        if entry.error is None or is_decisive or error.setback.halted:
-            entry.error = error
-        is_repeated = not isinstance(error, Blocked) and keeps_failing(set(entry.failed.values()))
-        if lost or is_repeated or not error.setback.retry or not self.queue.targets(entry):
-            self._give_up(entry, error.message if is_decisive else next(iter(entry.failed.values())))
+        row = {"state": "missed", "target": targets[0], "msg": cause(error.message)}
+        self._news.append(entry.common_row_fields() | row)
+
+    def _may_try_again(self, entry: DrainMove, error: MobilityError) -> bool:
+        """Return whether another target may help a guest that its failed attempt has not harmed."""
+        if not error.setback.retry:
+            return False
+        if not isinstance(error, Blocked) and keeps_failing(set(entry.failed.values())):
+            # The cause lies with the guest, and each further node would cost it another attempt.
+            return False
+        return bool(self.queue.targets(entry))
 
     def _limit_harm(self, harmed: DrainMove) -> None:
         """Report a guest that has failed, and call off the live moves that are in the same danger."""
@@ -436,38 +449,38 @@ class StepMoves:
 
     def _poll_partners(self) -> None:
         """Follow the partners that HA has taken along, and decide on those that it has not."""
-        for entry, moving in self.groups.take_started():
+        for entry, moving in self.partner_groups.take_started():
             self._follow(entry, moving)
-        for entry in self.groups.unexpected():
+        for entry in self.partner_groups.unexpected():
             self._poll_unexpected_partner(entry)
 
     def _poll_unexpected_partner(self, entry: DrainMove) -> None:
         """Decide on a partner that no request of this run takes along at present."""
         guest = self.view.guest(entry.move.guest)
-        first_failure = self.groups.first_failures.get(entry.move.id)
+        first_failure = self.partner_groups.first_failures.get(entry.move.id)
         if guest is None or (guest.node != entry.move.source and shows_no_move(guest)):
             if guest is not None and first_failure and entry.ran and not guest.running:
                 # HA has repeated a restart migration, and starts the guest a round later.
                 return self._queue_if_overdue(entry)
             target = guest.node if guest is not None else entry.move.target
-            row = {"state": "moved", "target": target, "ha": True, "along": entry.move.along}
+            row = {"state": "moved", "target": target, "ha": True, "along": entry.move.leader}
             return self._found_elsewhere(entry, guest, row)
-        if self.groups.is_led(entry):
+        if self.partner_groups.is_led(entry):
             return None
-        if shows_no_move(guest) and (failed := self.groups.failed_partner(entry)):
+        if shows_no_move(guest) and (failed := self.partner_groups.failed_partner(entry)):
             entry.error = entry.error or first_failure
             why = f"{guest.label} only migrates together with {failed.move.label}, which has not."
             return self._give_up(entry, first_failure.message if first_failure else why)
         return self._queue_if_overdue(entry)
 
     def _queue_if_overdue(self, entry: DrainMove) -> None:
-        if self.groups.is_overdue(entry):
+        if self.partner_groups.is_overdue(entry):
             entry.stage = WAITING
 
     def _give_up_on_dead_sources(self) -> None:
         """End the moves of the guests whose node has failed. Nothing is started: a silent node may still run them."""
         for entry, why in self.dead_sources.lost_moves():
-            if self.group.items.pop(entry.move.id, None):
+            if self.following.items.pop(entry.move.id, None):
                 self.gate.claims.drop(entry.move.guest)
             handle = entry.handle
             if handle and handle["was_running"] and not handle["ha"] and entry.move.mode is Mode.RESTART:
@@ -546,7 +559,7 @@ class StepMoves:
             if not trial.harm:
                 self.trial.note_passed(trial)
         closed, ended = self.casualties.closed, self.casualties.end_of_live_moves
-        is_new_restart = bool(self.groups.restarting(entry)) and not entry.asked and not entry.started
+        is_new_restart = bool(self.partner_groups.restarting(entry)) and not entry.asked and not entry.started
         if self.casualties.gives_up and not entry.asked:
             self._give_up(entry, next(iter(entry.failed.values()), f"{guest.label} was not tried: {GIVEN_UP}."))
         elif ended and guest.type == "qemu" and guest.running and shows_no_move(guest):
@@ -592,8 +605,8 @@ class StepMoves:
             if moving.discs:
                 self.ejecting[moving.vmid] = moving
             try:
-                for partner in self.groups.partners(entry):
-                    if partner.stage == ALONG:
+                for partner in self.partner_groups.partners(entry):
+                    if partner.stage == AS_PARTNER:
                         ejected = take_out(self.session, partner.guest, partner.move.discs)
                         report_ejected(self.report, partner.guest, ejected, is_recorded=self.lease is not None)
                 start_move(self.session, self.request, moving, decision.known, decision.partners)
@@ -603,13 +616,13 @@ class StepMoves:
                 return self._handle_failed_request(entry, decision, error)
             report_ejected(self.report, moving.guest, moving.discs, is_recorded=self.lease is not None)
         self._follow(entry, moving)
-        self.groups.note_request(entry, moving)
+        self.partner_groups.note_request(entry, moving)
 
     def _follow(self, entry: DrainMove, moving: MoveHandle) -> None:
         self._notices.pop(entry.move.id, None)
         entry.started = True
         entry.ran |= moving.ran
-        self.group.add(entry.move.id, self._make_follower(moving))
+        self.following.add(entry.move.id, self._make_follower(moving))
         self.state.change(entry, stage=MOVING, handle=moving.as_dict(), asked=True, target=moving.target)
 
     def _before_request(self, entry: DrainMove, decision: MoveDecision) -> None:
@@ -661,6 +674,23 @@ class StepMoves:
             f" still in progress and {left} not started. Run this again to resume, or raise timeout.",
             journal=str(self.state.journal.path),
         )
+
+
+def _is_ours_to_start(entry: DrainMove) -> bool:
+    """Return whether a guest ran before its move, and nobody else starts it again. HA starts its own guests."""
+    if entry.handle is None:
+        return False
+    return bool(entry.handle["was_running"]) and not entry.handle["ha"]
+
+
+def _is_worse_off(entry: DrainMove, setback: Setback) -> bool:
+    """Return whether a failed attempt has harmed its guest, or may have."""
+    if entry.harm or setback.left_off or setback.killed:
+        return True
+    if setback.node == entry.move.source:
+        return False
+    # It has left its node, and does not work on the other one, or that node does not answer.
+    return setback.status in ("paused", "unknown")
 
 
 def _patience_for(error: MobilityError) -> float:

@@ -71,15 +71,15 @@ def check_moves(
     elsewhere = (guest for guest in state.guests if guest.node not in nodes and state.managed(guest))
     partners = find_partners(state.ha_rules, elsewhere, pending, pending, nodes)
     selection = SelectedMoves(
-        state, list(pending.values()), request, policy=policy, is_single=len(guests) == 1, partners=partners
+        state, list(pending.values()), request, policy=policy, has_one_guest=len(guests) == 1, partners=partners
     )
     rates = Rates.of(state, options.thresholds)
     findings, proposals = selection.findings(), []
     for move, own_request, around in selection.in_turn(Resources(nodes=state.nodes, guests=state.guests)):
         facts, found = _judge_guest(selection, pending[move.guest], own_request, around, session)
         findings += found
-        along = (item for item in partner_moves(facts) if partners.named_with.get(item.guest.vmid) == move.guest)
-        for member in (facts, *along):
+        of_partners = (item for item in partner_moves(facts) if partners.named_with.get(item.guest.vmid) == move.guest)
+        for member in (facts, *of_partners):
             if not options.blocking(found):
                 selection.arriving[member.guest.vmid] = facts.target.name
             target = selection.arriving.get(member.guest.vmid)
@@ -124,7 +124,7 @@ def _judge_guest(
     # The play may shut the guest down between this check and its migration.
     is_to_be_shut_down = request.mode == Mode.OFFLINE.value and guest.running
     refusal = selection.option_refusal(replace(guest, status="stopped") if is_to_be_shut_down else guest)
-    wanted_mode = request.mode if selection.is_single or not isinstance(refusal, Invalid) else "auto"
+    wanted_mode = request.mode if selection.has_one_guest or not isinstance(refusal, Invalid) else "auto"
     if selection.state.managed(guest):
         request = replace(request, storage_map={}, with_local_disks=True)
     choice = judge_targets(request, around, selection.state, evidence, find_mode(guest, wanted_mode, guest.running))

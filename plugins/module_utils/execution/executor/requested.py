@@ -60,7 +60,7 @@ def require_followed_if_restarted(moving: MoveHandle, *, follows: bool) -> None:
 
 def warn_of_long_group(session: Session, report: Report, decision: MoveDecision, request: MoveRequest) -> None:
     """Warn if the only migration of a call, or that of a partner, is expected to outlast the task."""
-    cost = max(map(expected_cost, decision.group), key=lambda item: item.seconds)
+    cost = max(map(expected_cost, decision.with_partners), key=lambda item: item.seconds)
     what = f"The migration of {decision.guest.label}"
     is_awaited = decision.moving is not None and decision.moving.restarts_vm and request.on_timeout != "cancel"
     off_s = cost.downtime_s if is_awaited else 0.0
@@ -89,7 +89,7 @@ class RequestedMoves(StepMoves):
     """The moves of one call of ``migrate``. No plan has judged them, so nothing is written before a move is admitted.
 
     :ivar fails_at_once: whether the call names one guest. Its first failure is then the answer.
-    :ivar is_single: whether no plan has estimated the moves, because the guest is only read in its turn.
+    :ivar lacks_estimates: whether no plan has estimated the moves, because the guest is only read in its turn.
     :ivar ran: the guests that ran before their move, at first by the list of guests.
     :ivar unnamed: the partners that the call does not name. Their migration is never requested.
     :ivar read_apart: see :class:`MoveGate`.
@@ -99,7 +99,7 @@ class RequestedMoves(StepMoves):
     """
 
     fails_at_once: bool = False
-    is_single: bool = False
+    lacks_estimates: bool = False
     ran: set[int] = field(default_factory=set)
     unnamed: Collection[int] = ()
     read_apart: Collection[int] = ()
@@ -116,7 +116,7 @@ class RequestedMoves(StepMoves):
         self.gate = MoveGate(
             self.state,
             self.view,
-            self.groups,
+            self.partner_groups,
             request=self.request,
             exact=True,
             read_apart=self.read_apart,
@@ -149,7 +149,7 @@ class RequestedMoves(StepMoves):
         :param silence: the outage that ends the run; None if its time is up.
         """
         for number in list(self.followers):
-            self._stop_following(self.state.entries[number], self.group.items.pop(number), silence)
+            self._stop_following(self.state.entries[number], self.following.items.pop(number), silence)
         for entry in self.state.entries.values():
             if entry.open:
                 entry.error = entry.error or self._not_started_error(entry, silence)
@@ -202,7 +202,7 @@ class RequestedMoves(StepMoves):
             # The list of guests lags. A guest that is off after a wait may have died in it.
             self.ran.discard(guest.vmid)
         if facts is not None:
-            if self.is_single and self.follows and guest.vmid not in self._admitted:
+            if self.lacks_estimates and self.follows and guest.vmid not in self._admitted:
                 warn_of_long_group(self.session, self.report, decision, self.request)
             self.judged_by = facts.state
             self._admitted[guest.vmid] = _Admitted(moving, decision.partners, is_replicated=bool(facts.replication))
@@ -223,7 +223,7 @@ class RequestedMoves(StepMoves):
 
     def _leave_behind(self, entry: DrainMove, guest: Guest) -> None:
         """End the wait for a partner that the task does not name, and that HA has not brought to the others."""
-        if error := self.groups.first_failures.get(entry.move.id):
+        if error := self.partner_groups.first_failures.get(entry.move.id):
             return self._fail(entry, error)
         if entry.started:
             return self._give_up(entry, entry.why)

@@ -30,7 +30,7 @@ from ..move.way import check_sync_and_storage_rights, may_lack_rights, require_r
 class SelectedMoves:
     """The guests of one call that are not on a target yet, with their plan.
 
-    :ivar is_single: whether the call names one guest. That one is read in its turn, and not judged by ``state``.
+    :ivar has_one_guest: whether the call has one guest. That one is read in its turn, and not judged by ``state``.
     :ivar arriving: the targets of the moves that have passed their checks so far, by VMID.
     """
 
@@ -38,7 +38,7 @@ class SelectedMoves:
     guests: Sequence[Guest]
     request: MoveRequest
     policy: Policy
-    is_single: bool
+    has_one_guest: bool
     partners: Partners
     plan: Plan = field(init=False)
     arriving: dict[int, str] = field(default_factory=dict)
@@ -46,11 +46,11 @@ class SelectedMoves:
     def __post_init__(self) -> None:
         restart = self.request.mode == Mode.RESTART.value
         guests, leaders = [*self.guests, *self.partners.unnamed.values()], self.partners.leaders
-        self.plan = plan_spread(self.state, guests, self.policy, leaders, restart=restart, in_order=self.is_single)
+        self.plan = plan_spread(self.state, guests, self.policy, leaders, restart=restart, in_order=self.has_one_guest)
 
     def findings(self) -> list[Finding]:
         """Return the findings about the plan as a whole. A single move has those about its copy among its own."""
-        if self.is_single:
+        if self.has_one_guest:
             return ignored_limit_findings(self.plan.moves, self.state, self.policy)
         return plan_findings(self.plan, self.plan.moves, self.state, self.policy)
 
@@ -61,16 +61,16 @@ class SelectedMoves:
         """
         following = {move.guest: move.target for move in self.plan.moves}
         around = MoveContext(self.state, seen, self.arriving, judge=self.policy.judge, following=following)
-        if self.is_single:
+        if self.has_one_guest:
             around = MoveContext(None, seen, judge=self.policy.judge, timed=True, is_only_move=True)
         for move in self.plan.moves:
-            if move.along and move.guest in self.partners.unnamed:
+            if move.leader and move.guest in self.partners.unnamed:
                 continue
             yield move, replace(self.request, guest=str(move.guest), targets=(move.target, *move.others)), around
 
     def option_refusal(self, guest: Guest) -> MobilityError | None:
         """Return why the options do not work for a guest, by the snapshot."""
-        shared = None if self.is_single else self.state
+        shared = None if self.has_one_guest else self.state
         try:
             choose_mode(guest, self.request.mode, guest.running)
             fit_request(self.request, guest, shared, managed=self.state.managed(guest))

@@ -12,10 +12,10 @@ from typing import Any
 from ...api.errors import Invalid
 from ...common.codec import deserialize
 from ...planning.placement.plan import How, Move, Plan, Stay, Step, parse_plan
-from ...planning.placement.progress import ALONG, DONE, FAILED, MAINTENANCE, WAITING, DrainMove
+from ...planning.placement.progress import AS_PARTNER, DONE, FAILED, MAINTENANCE, WAITING, DrainMove
 from .journal import ADVICE, VERSION, Journal
 
-_START = {How.ALONG: ALONG, How.MAINTENANCE: MAINTENANCE, How.FAILBACK: MAINTENANCE}
+_START = {How.AS_PARTNER: AS_PARTNER, How.MAINTENANCE: MAINTENANCE, How.FAILBACK: MAINTENANCE}
 
 
 @dataclass(slots=True)

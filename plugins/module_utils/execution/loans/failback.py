@@ -9,7 +9,7 @@ from functools import partial
 
 from ...api import read
 from ...api.session import Session
-from ...model.ha.ha_config import HaRule, bundles
+from ...model.ha.ha_config import HaRule, partner_groups
 from ...model.records.record import FAILBACK_OFF, RecordFlag
 from ...model.software.release import parse_version
 from ...planning.loans.loan import Loan
@@ -43,7 +43,7 @@ def failback_loans(session: Session, sids: Collection[str]) -> list[Loan]:
     if not _resources_have_failback(session, rules):
         groups = [rule for rule in rules if rule.failback and set(sids).intersection(rule.sids)]
         return [Loan(FAILBACK_OFF, member, group.id) for group in groups for member in group.sids]
-    together = bundles(rules)
+    together = partner_groups(rules)
     wanted = set(sids).union(*(together.get(sid, ()) for sid in sids))
     resources = session.retry(partial(read.ha_resources, session))
     return [Loan(FAILBACK_OFF, resource.sid) for resource in resources if resource.sid in wanted and resource.failback]

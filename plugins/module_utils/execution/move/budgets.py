@@ -11,7 +11,7 @@ from ...api.errors import Blocked
 from ...model.cluster.resources import Guest, Resources
 from ...planning.placement.budgets import budget_refusals, budgets_of
 from ...planning.placement.policy import Policy
-from ...planning.placement.progress import ALONG, DrainMove
+from ...planning.placement.progress import AS_PARTNER, DrainMove
 from ..guest.proofs import Proofs
 from .in_progress import shows_no_move
 
@@ -41,26 +41,53 @@ def find_exceeded_budget(
     :param down: the VMIDs of guests that do not serve because of a move, or have yet to prove that they do.
     :param entries: the moves of the drain or batch that this move belongs to.
     """
-    if not policy.max_down or not shows_no_move(guest):
+    if not policy.max_down:
         return None
-    restarting = {item.vmid for item in guests if item.type == "lxc"}
-    restarting |= {item.move.guest for item in entries if item.move.restarts_vm}
-    partners = {item.move.guest for item in entries if item.stage == ALONG and item.move.along == guest.vmid}
-    stopping = restarting & partners
+    if not shows_no_move(guest):
+        # It migrates already, so holding it back would keep nothing up.
+        return None
+    restarting = _restarting(guests, entries)
+    stopping = restarting & _waiting_partners(entries, {guest.vmid})
     if guest.running and guest.vmid in restarting:
         stopping.add(guest.vmid)
-    ours = {item.move.guest for item in entries if item.open and item.asked} - {guest.vmid}
-    ours |= {item.move.guest for item in entries if item.stage == ALONG and item.move.along in ours}
-    moving = restarting & (ours | {item.vmid for item in guests if not shows_no_move(item)})
-    moving |= {item.move.guest for item in entries if item.error is not None and bool(item.error.setback.proof)}
-    moving |= set(down)
+    unavailable = restarting & _on_their_way(guests, entries, but=guest.vmid)
+    unavailable |= _failing_their_proof(entries)
+    unavailable |= set(down)
+    has_proof = guest.running and bool(proofs.of(guest))
     for budget in budgets_of(guests, policy.max_down, policy.failing):
-        # A VM with a proof may lose its service by a live move, so it counts from the start of that until it passes.
-        at_risk = guest.running and proofs.of(guest) and budget.members.keys() & (moving - {guest.vmid})
-        going_down = stopping | {guest.vmid} if at_risk else stopping
-        if why := budget.excess(going_down, moving):
+        going_down = set(stopping)
+        if has_proof and budget.members.keys() & (unavailable - {guest.vmid}):
+            # A live migration may cost a VM its service too, just while another member is down.
+            going_down.add(guest.vmid)
+        if why := budget.excess(going_down, unavailable):
             return BudgetExcess(why, budget.members.keys())
     return None
+
+
+def _restarting(guests: Collection[Guest], entries: Collection[DrainMove]) -> set[int]:
+    """Return the VMIDs of the guests that a migration takes down."""
+    containers = {guest.vmid for guest in guests if guest.type == "lxc"}
+    vms = {entry.move.guest for entry in entries if entry.move.restarts_vm}
+    return containers | vms
+
+
+def _waiting_partners(entries: Collection[DrainMove], leaders: Collection[int]) -> set[int]:
+    """Return the VMIDs of the guests that HA has yet to take along with these."""
+    return {entry.move.guest for entry in entries if entry.stage == AS_PARTNER and entry.move.leader in leaders}
+
+
+def _on_their_way(guests: Collection[Guest], entries: Collection[DrainMove], *, but: int) -> set[int]:
+    """Return the VMIDs of the guests that migrate, or are about to."""
+    shown = {guest.vmid for guest in guests if not shows_no_move(guest)}
+    # The list of guests shows a request late, and two guests of a budget would go down together.
+    requested = {entry.move.guest for entry in entries if entry.open and entry.asked}
+    requested.discard(but)
+    return shown | requested | _waiting_partners(entries, requested)
+
+
+def _failing_their_proof(entries: Collection[DrainMove]) -> set[int]:
+    """Return the VMIDs of the guests that run after their move, but do not serve."""
+    return {entry.move.guest for entry in entries if entry.error is not None and entry.error.setback.proof}
 
 
 def require_budgets(seen: Resources, policy: Policy, guest: Guest, restarting: Sequence[int]) -> None:

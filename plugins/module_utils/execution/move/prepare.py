@@ -93,7 +93,7 @@ class MoveDecision:
         return expected_cost(self.facts) if self.facts is not None else Cost()
 
     @property
-    def group(self) -> list[MoveFacts]:
+    def with_partners(self) -> list[MoveFacts]:
         """The facts of a move that has yet to be started, and of those that HA adds to it."""
         if self.facts is None:
             return []
@@ -102,7 +102,7 @@ class MoveDecision:
     @property
     def restarting(self) -> list[Guest]:
         """The guests that such a move shuts down."""
-        return [move.guest for move in self.group if move.mode is Mode.RESTART]
+        return [move.guest for move in self.with_partners if move.mode is Mode.RESTART]
 
     @property
     def partners(self) -> tuple[str, ...]:

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Keeps a play from shutting down one guest after the other, when none of them starts again.
 
-``migrate``, ``move_disk`` and ``apply`` share this memory. Their actions keep it for one run of Ansible, and hand it to
+``migrate``, ``move_disk`` and ``apply`` share this list. Their actions keep it for one run of Ansible, and hand it to
 the module wherever that runs.
 """
 
@@ -20,7 +20,7 @@ from ...model.cluster.resources import Guest
 from ..locate import read_resources
 
 KEY = "_left_off"
-"""The key under which a module hands the memory back to its action, in its result or its failure."""
+"""The key under which a module hands the list back to its action, in its result or its failure."""
 _VARIABLE = "_PVE_MOBILITY_LEFT_OFF"
 
 
@@ -28,17 +28,18 @@ def as_environment(vmids: Iterable[int]) -> dict[str, str]:
     return {_VARIABLE: " ".join(map(str, vmids))}
 
 
-def with_memory(session: Session, work: Callable[[], dict[str, Any]]) -> dict[str, Any]:
-    """Do a module's work with what earlier tasks have left off. Return its result, with the memory if that changed."""
+def remembering_left_off(session: Session, work: Callable[[], dict[str, Any]]) -> dict[str, Any]:
+    """Do a module's work with what earlier tasks have left off. Its result lists those guests if they differ now."""
     earlier = {int(word) for word in os.environ.get(_VARIABLE, "").split() if word.isdecimal()}
-    memory = session.written.left_off = set(earlier)
+    left_off = set(earlier)
+    session.written.left_off = left_off
     try:
         result = work()
     except MobilityError as error:
-        if memory != earlier:
-            error.details[KEY] = sorted(memory)
+        if left_off != earlier:
+            error.details[KEY] = sorted(left_off)
         raise
-    return result if memory == earlier else result | {KEY: sorted(memory)}
+    return result if left_off == earlier else result | {KEY: sorted(left_off)}
 
 
 def note_left_off(session: Session, vmid: int) -> None:
@@ -52,15 +53,15 @@ def require_none_left_off(session: Session, going_down: Collection[Guest]) -> No
 
     :raises Blocked: one of those is off, or cannot be read.
     """
-    memory = session.written.left_off
-    if not memory or not going_down:
+    left_off = session.written.left_off
+    if not left_off or not going_down:
         return
     own = {guest.vmid for guest in going_down}
     off, unknown = [], []
-    for other in filter(None, map(read_resources(session).guest, sorted(memory - own))):
+    for other in filter(None, map(read_resources(session).guest, sorted(left_off - own))):
         try:
             if read.is_running(session, other):
-                memory.discard(other.vmid)
+                left_off.discard(other.vmid)
             else:
                 off.append(other.label)
         except ApiError:

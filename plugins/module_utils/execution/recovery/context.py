@@ -17,7 +17,7 @@ from ...common.quantity import format_short_list
 from ...inputs.guests import select_guests
 from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import config_path
-from ...model.ha.ha_config import bundles
+from ...model.ha.ha_config import partner_groups
 from ...model.records.record import (
     BALANCER_OFF,
     FAILBACK_OFF,
@@ -129,7 +129,7 @@ class Recovery(Report):
         concerned = {debt.vmid for debt in self.record.away} | {copy.vmid for copy in unsaved_copies(self.record)}
         concerned |= {job.guest for job in self.state.replication_jobs if self.node in (job.source, job.target)}
         sids = {guest.sid for guest in self.state.guests if guest.vmid in concerned or guest.node == self.node}
-        together = bundles(self.state.ha_rules)
+        together = partner_groups(self.state.ha_rules)
         subjects = sids.union(*(together.get(sid, ()) for sid in sids))
         found = loans_of_kind(self.record, kind)
         for record in self.other_records():

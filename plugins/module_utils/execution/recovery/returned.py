@@ -16,7 +16,7 @@ from ...checks.receiving_pool import HEADROOM
 from ...checks.replication import HELD
 from ...common.quantity import format_short_list, join_with_and, singular_or_plural
 from ...model.cluster.resources import Guest
-from ...model.ha.ha_config import bundles
+from ...model.ha.ha_config import partner_groups
 from ...model.records.record import cordoned_nodes
 from ...model.records.recovery import awaited_jobs, holding_recovery_node, unsaved_copies
 from ...model.replication.jobs import ReplicationJob
@@ -179,7 +179,7 @@ def _note_kept_datasets(run: Recovery) -> None:
 
 def _without_held_partners(run: Recovery, guests: Sequence[Guest], free: Collection[int]) -> list[Guest]:
     """Return the guests whose HA partners may all go home too, and note why the others wait."""
-    together = bundles(run.state.ha_rules)
+    together = partner_groups(run.state.ha_rules)
     found = []
     for guest in guests:
         partners = filter(None, map(run.state.guest_of, sorted(together.get(guest.sid, ()))))
@@ -196,7 +196,7 @@ def _recovered_with_devices(run: Recovery, guests: Sequence[Guest]) -> list[Gues
 
     They lead the way home, because the consent to their migration does not cover a guest that HA takes along.
     """
-    together = bundles(run.state.ha_rules)
+    together = partner_groups(run.state.ha_rules)
     sids = {sid for guest in guests for sid in together.get(guest.sid, [guest.sid])}
     away = (guest for guest in run.state.guests if guest.sid in sids and guest.managed and guest.node != run.node)
     by_ha = [guest for guest in away if guest.vmid not in run.record.homes]

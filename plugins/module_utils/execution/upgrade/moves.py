@@ -17,7 +17,7 @@ from ...checks.protection import report_unprotected
 from ...common.grouped import group_by_key
 from ...common.propstring import natural_sort_key
 from ...common.quantity import format_count, format_duration, format_short_list, format_size
-from ...model.ha.ha_config import bundles
+from ...model.ha.ha_config import partner_groups
 from ...model.records.record import FAILBACK_OFF, RULE_DISABLED, merge_recorded_guests, planned_memory
 from ...model.state import ClusterState
 from ...model.verdicts.protection import RUNNING
@@ -138,7 +138,7 @@ def _plan_failbacks(run: UpgradeRun) -> list[Batch]:
     if not sids:
         return []
     # A partner that never had failback has no loan, but HA takes it along.
-    together = bundles(run.session.retry(lambda: read.ha_rules(run.session)))
+    together = partner_groups(run.session.retry(lambda: read.ha_rules(run.session)))
     sids = sids.union(*(together.get(sid, ()) for sid in sids))
     where = {guest.vmid: guest.node for guest in run.task.resources().guests if guest.sid in sids}
     waiting = {name for name, node in run.progress.nodes.items() if node.step is not NodeStep.DONE}

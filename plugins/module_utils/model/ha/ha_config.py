@@ -133,7 +133,7 @@ def may_be_groups(rules: Iterable[HaRule]) -> bool:
     return any(rule.id.startswith(FORMER_GROUP) for rule in rules)
 
 
-def bundles(rules: Iterable[HaRule]) -> dict[str, frozenset[str]]:
+def partner_groups(rules: Iterable[HaRule]) -> dict[str, frozenset[str]]:
     """Return for each resource of a positive resource affinity all that stay together with it, itself included."""
     found: dict[str, frozenset[str]] = {}
     for rule in rules:
@@ -147,7 +147,7 @@ def bundles(rules: Iterable[HaRule]) -> dict[str, frozenset[str]]:
 def rivals_of(sid: str, rules: Iterable[HaRule], together: Mapping[str, frozenset[str]]) -> frozenset[str]:
     """Return the resources that HA keeps apart from this one. A negative rule also holds for its members' partners.
 
-    :param together: the result of :func:`bundles`.
+    :param together: the result of :func:`partner_groups`.
     """
     own = together.get(sid, frozenset([sid]))
     rivals: set[str] = set()
@@ -159,7 +159,7 @@ def rivals_of(sid: str, rules: Iterable[HaRule], together: Mapping[str, frozense
 
 def applied_rules(rules: Collection[HaRule]) -> Iterator[tuple[str, HaRule]]:
     """Yield each resource with each of its rules. Partners inherit a node affinity rule, which the API omits."""
-    together = bundles(rules)
+    together = partner_groups(rules)
     for rule in rules:
         sids = set(rule.sids)
         if rule.type == NODES:

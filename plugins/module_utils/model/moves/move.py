@@ -68,8 +68,8 @@ class MoveFacts:
         that needs a part asks whether the state knows it.
     :ivar arriving: vmids of guests that the same work brings to the target, this one not among them.
     :ivar leaving: the VMIDs of the guests that the same work first takes away from the target.
-    :ivar along: whether an HA rule takes the guest along with another one, so that the HA manager starts the move, by
-        force.
+    :ivar as_partner: whether an HA rule takes the guest along with another one, so that the HA manager starts the move,
+        by force.
     :ivar bwlimit: the requested bandwidth limit in KiB/s; 0 for no limit.
     :ivar following: guests that are kept together with this one, and that the same work will bring to the target.
     :ivar eject: whether discs that the target lacks are taken out first.
@@ -94,7 +94,7 @@ class MoveFacts:
     thresholds: Thresholds = field(default_factory=Thresholds)
     arriving: frozenset[int] = frozenset()
     leaving: frozenset[int] = frozenset()
-    along: bool = False
+    as_partner: bool = False
     bwlimit: float = 0.0
     placement: Placement = field(default_factory=Placement)
     following: frozenset[int] = frozenset()

@@ -242,7 +242,7 @@ class NodeFailures:
         with_rivals = {node for other in affinity.apart.get(vmid, ()) for node in cluster.where.get(other, ())}
         nodes = set(allowed) - set(tried) - with_rivals
         partners = Counter(
-            node for other in affinity.unit(vmid) for node in cluster.where.get(other, ()) if node in nodes
+            node for other in affinity.partner_group(vmid) for node in cluster.where.get(other, ()) if node in nodes
         )
         if partners:
             nodes = {min(partners, key=lambda node: (-partners[node], node))}

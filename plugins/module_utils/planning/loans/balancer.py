@@ -49,7 +49,7 @@ def status_of_drain(record: WorkRecord, now: Surroundings, *, is_running: bool) 
     borrowed = {loan.subject for loan in loans_of_kind(record, FAILBACK_OFF)}
     is_out_of_service = bool(record.cordoned) or RecordFlag(EMPTIED, node) in record.flags
     away = (vm for vm in vms_kept_with_containers(now) if homes.get(vm.vmid, vm.node) != vm.node)
-    at_risk = [vm.label for vm in away if borrowed & now.bundle_of(vm.sid)]
+    at_risk = [vm.label for vm in away if borrowed & now.partner_group(vm.sid)]
     return DrainStatus(
         node,
         is_switching=is_running,
@@ -64,7 +64,7 @@ def vms_kept_with_containers(now: Surroundings) -> list[Guest]:
     started = {guest.sid: guest for guest in now.seen.guests if guest.hastate in MAY_START}
     found = []
     for guest in started.values():
-        partners = [started[sid] for sid in now.bundle_of(guest.sid) if sid in started]
+        partners = [started[sid] for sid in now.partner_group(guest.sid) if sid in started]
         has_container = any(partner.type == "lxc" for partner in partners)
         is_exempt = any(partner.vmid in now.exempt_from_balancer for partner in partners)
         if guest.type == "qemu" and has_container and not is_exempt:

@@ -246,7 +246,7 @@ class Rule(LoanKind):
 
     def objection(self, loan: Loan, now: Surroundings) -> Objection | None:
         rule = next(rule for rule in now.rules if rule.id == loan.subject)
-        members = sorted(member for sid in rule.sids for member in now.bundle_of(sid))
+        members = sorted(member for sid in rule.sids for member in now.partner_group(sid))
         for guest in filter(None, map(now.guest, members)):
             for node in now.kept_elsewhere(guest):
                 if rule.prefers(node, guest.node):
@@ -313,7 +313,7 @@ class Failback(LoanKind):
         return {f"the failback of {labels} is off": "; ".join(commands)} if pairs else {}
 
     def setting_of(self, loan: Loan, now: Surroundings) -> str:
-        return loan.detail if group_of(loan, now) else min(now.bundle_of(loan.subject))
+        return loan.detail if group_of(loan, now) else min(now.partner_group(loan.subject))
 
 
 class HeldJob(LoanKind):

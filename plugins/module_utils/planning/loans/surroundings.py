@@ -11,7 +11,15 @@ from functools import cached_property
 from ...common.errors import Invalid
 from ...common.grouped import group_by_key
 from ...model.cluster.resources import Guest, Resources
-from ...model.ha.ha_config import HaResource, HaRule, allowed_nodes, applied_rules, bundles, fails_back, rivals_of
+from ...model.ha.ha_config import (
+    HaResource,
+    HaRule,
+    allowed_nodes,
+    applied_rules,
+    fails_back,
+    partner_groups,
+    rivals_of,
+)
 from ...model.ha.maintenance import Maintenance
 from ...model.records import recovery
 from ...model.records.record import WorkRecord, cordoned_nodes
@@ -67,8 +75,8 @@ class Surroundings:
         return group_by_key(applied_rules(self.rules))
 
     @cached_property
-    def _bundles(self) -> dict[str, frozenset[str]]:
-        return bundles(self.rules)
+    def _partner_groups(self) -> dict[str, frozenset[str]]:
+        return partner_groups(self.rules)
 
     @cached_property
     def drained_from(self) -> dict[tuple[str, int], str]:
@@ -79,9 +87,9 @@ class Surroundings:
     def rules_of(self, guest: Guest) -> list[HaRule]:
         return self._rules.get(guest.sid, [])
 
-    def bundle_of(self, sid: str) -> frozenset[str]:
+    def partner_group(self, sid: str) -> frozenset[str]:
         """Return a resource with those that HA keeps together with it."""
-        return self._bundles.get(sid, frozenset([sid]))
+        return self._partner_groups.get(sid, frozenset([sid]))
 
     @cached_property
     def _kept(self) -> dict[int | None, list[str]]:
@@ -112,8 +120,8 @@ class Surroundings:
 
     def _nodes_of_rivals(self, guest: Guest) -> set[str]:
         """Return the other nodes on which a guest runs that has to stay apart from this one, or from its partners."""
-        rules = (rule for sid in self.bundle_of(guest.sid) for rule in self._rules.get(sid, ()))
-        rivals = filter(None, map(self.guest, rivals_of(guest.sid, rules, self._bundles)))
+        rules = (rule for sid in self.partner_group(guest.sid) for rule in self._rules.get(sid, ()))
+        rivals = filter(None, map(self.guest, rivals_of(guest.sid, rules, self._partner_groups)))
         return {rival.node for rival in rivals if rival.running and rival.managed} - {guest.node}
 
     def failback_targets(self, guest: Guest) -> frozenset[str]:

@@ -52,7 +52,7 @@ def why_not_straight_home(node: str, loans: Sequence[Loan], now: Surroundings, g
         return f"it may choose {format_short_list(others)} instead"
     if not targets:
         return ""
-    members = map(now.guest, sorted(now.bundle_of(guest.sid)))
+    members = map(now.guest, sorted(now.partner_group(guest.sid)))
     for partner in filter(None, members):
         is_borrowed = any((loan.kind, loan.subject) == (FAILBACK_OFF, partner.sid) for loan in loans)
         follows = is_borrowed or fails_back(now.resources.get(partner.sid), now.rules_of(partner))

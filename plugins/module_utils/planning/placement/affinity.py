@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from ...checks.placement import STRICT
 from ...model.cluster.resources import Guest
 from ...model.guests.placement import APART
-from ...model.ha.ha_config import NODES, HaRule, allowed_nodes, bundles
+from ...model.ha.ha_config import NODES, HaRule, allowed_nodes, partner_groups
 from ...model.state import ClusterState
 from .options import Options
 
@@ -44,9 +44,9 @@ class Affinity:
         together: dict[int, set[int]] = {}
         apart: dict[int, set[int]] = {}
         places: dict[int, list[HaRule]] = {}
-        for sid, bundle in bundles(state.ha_rules).items():
+        for sid, partner_group in partner_groups(state.ha_rules).items():
             if sid in managed:
-                together[managed[sid]] = {managed[member] for member in bundle if member in managed}
+                together[managed[sid]] = {managed[member] for member in partner_group if member in managed}
         for sid, vmid in managed.items():
             for rule in state.rules_of(sid):
                 if rule.active and rule.type == NODES:
@@ -66,8 +66,8 @@ class Affinity:
             failback=frozenset(item.vmid for item in state.ha_resources if state.fails_back(item.sid)),
         )
 
-    def unit(self, vmid: int) -> tuple[int, ...]:
-        """Return all guests that move together with this one."""
+    def partner_group(self, vmid: int) -> tuple[int, ...]:
+        """Return a guest with the partners that HA keeps together with it."""
         return self.together.get(vmid, (vmid,))
 
     def stable_nodes(self, vmid: int, nodes: Iterable[str], *, is_steered: bool = False) -> frozenset[str]:

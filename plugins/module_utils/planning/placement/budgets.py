@@ -78,10 +78,10 @@ def budget_problems(
     """Yield a sentence for each budget that the moves and shutdowns of one round cannot keep in any order."""
     restarts = [move for move in moves if move.mode is Mode.RESTART]
     # The HA manager moves partners together, and in maintenance mode it waits for nobody.
-    units = group_by_key((move.along or move.guest, move.guest) for move in restarts)
+    partner_groups = group_by_key((move.leader or move.guest, move.guest) for move in restarts)
     at_once = [stay.guest for stay in stays if stay.fate is Fate.STOP]
-    at_once += [vmid for move in restarts if move.how is How.MAINTENANCE for vmid in units.get(move.guest, ())]
-    return budget_refusals(guests, policy, [at_once, *units.values()])
+    at_once += [vmid for move in restarts if move.how is How.MAINTENANCE for vmid in partner_groups.get(move.guest, ())]
+    return budget_refusals(guests, policy, [at_once, *partner_groups.values()])
 
 
 def budget_refusals(guests: Collection[Guest], policy: Policy, groups: Sequence[Sequence[int]]) -> Iterator[str]:

@@ -27,8 +27,8 @@ def batches_of_ha(moves: Iterable[Move]) -> list[list[Move]]:
         if move.how in _UNREQUESTED:
             unrequested.append(((move.step, move.how), move))
         else:
-            requested.append(((move.step, move.along or move.guest), move))
-    partners = [group for group in group_by_key(requested).values() if any(move.along for move in group)]
+            requested.append(((move.step, move.leader or move.guest), move))
+    partners = [group for group in group_by_key(requested).values() if any(move.leader for move in group)]
     return [*group_by_key(unrequested).values(), *partners]
 
 
@@ -66,7 +66,7 @@ def ignored_limit_findings(moves: Iterable[Move], state: ClusterState, policy: P
     if not options or IGNORED.id in policy.judge.accept:
         return []
     labels = list(dict.fromkeys(move.label for move in concerned))
-    only_partners = all(move.how is How.ALONG for move in concerned)
+    only_partners = all(move.how is How.AS_PARTNER for move in concerned)
     return [ignored_limits_finding(labels, sorted(options), only_partners=only_partners)]
 
 

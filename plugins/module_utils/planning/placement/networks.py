@@ -36,7 +36,7 @@ def check_networks_of_plan(
     for guest, move in moving:
         if guest.node == move.source and others.homes.get(guest.vmid) != move.target:
             target = going[guest.vmid] or "the node that HA chooses"
-            for found in check_peers(state, guest, target, others, affinity.unit(guest.vmid)):
+            for found in check_peers(state, guest, target, others, affinity.partner_group(guest.vmid)):
                 way = "set homing=each" if stopping.issuperset(found.evidence["peers"]) else _STAY
                 remedy = f"{way}, or {found.remedy}" if found.severity is Severity.BLOCK else found.remedy
                 yield replace(found.with_other_remedy(remedy), node=move.target)

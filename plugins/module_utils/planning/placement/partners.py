@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field
 
 from ...model.cluster.resources import Guest
-from ...model.ha.ha_config import HaRule, bundles
+from ...model.ha.ha_config import HaRule, partner_groups
 from ...model.ha.manager import MOVING
 
 
@@ -43,8 +43,8 @@ def find_partners(
     """
     managed = {guest.sid: guest for guest in guests if guest.managed}
     found = Partners()
-    for bundle in sorted(set(bundles(rules).values()), key=min):
-        members = sorted((managed[sid] for sid in bundle if sid in managed), key=lambda guest: guest.vmid)
+    for partner_group in sorted(set(partner_groups(rules).values()), key=min):
+        members = sorted((managed[sid] for sid in partner_group if sid in managed), key=lambda guest: guest.vmid)
         leader = next((guest.vmid for guest in members if guest.vmid in pending), None)
         answering = leader or next((guest.vmid for guest in members if guest.vmid in named), None)
         if answering is None:

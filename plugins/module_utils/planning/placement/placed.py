@@ -18,7 +18,7 @@ from .plan import How
 class PlacedGuest:
     """A guest with the target that was chosen for it.
 
-    :ivar along: the VMID of the guest with which HA takes this one along.
+    :ivar leader: the VMID of the partner whose migration takes this guest along.
     :ivar others: the next best targets.
     :ivar after: the VMIDs of the guests that have to leave the target first.
     :ivar reason: why this target was chosen.
@@ -29,7 +29,7 @@ class PlacedGuest:
     judged: JudgedMove
     need: ResourceNeed
     how: How
-    along: int | None = None
+    leader: int | None = None
     others: tuple[str, ...] = ()
     after: tuple[int, ...] = ()
     reason: str = ""
@@ -37,7 +37,7 @@ class PlacedGuest:
     steered: bool = False
 
     def as_steered(self) -> PlacedGuest:
-        return replace(self, steered=True, how=How.ALONG if self.along else How.REQUEST)
+        return replace(self, steered=True, how=How.AS_PARTNER if self.leader else How.REQUEST)
 
     @property
     def guest(self) -> Guest:

@@ -35,13 +35,13 @@ class How(enum.Enum):
     """What starts a move.
 
     ``request``: it is asked for, as for any guest. ``along``: nobody asks; the HA manager takes the guest along with
-    ``Move.along`` (positive resource affinity). ``maintenance``: asking would not last, because an HA rule prefers the
+    ``Move.leader`` (positive resource affinity). ``maintenance``: asking would not last, because an HA rule prefers the
     source; the HA manager moves the guest when its node enters maintenance mode, and chooses the target by its rules.
     ``failback``: the HA manager brings the guest back by itself when the node is out of maintenance mode.
     """
 
     REQUEST = "request"
-    ALONG = "along"
+    AS_PARTNER = "along"
     MAINTENANCE = "maintenance"
     FAILBACK = "failback"
 
@@ -89,6 +89,7 @@ class Move:
     :ivar others: targets to try when this one fails, best first.
     :ivar relaxes: the HA rules that are disabled for the move.
     :ivar beside: the labels of the guests of those rules with which this guest will share its target.
+    :ivar along: the key under which plans and results have :attr:`leader`.
     :ivar warning_texts: problem and remedy of each warning to print, by ID, unless an earlier move of the step has it.
     :ivar discs: the discs that are taken out first, by drive.
     :ivar storage_map: the new storage of the volumes that get another one, by their storage on the source.
@@ -142,6 +143,11 @@ class Move:
     boot: float = 0.0
     steered: bool = False
     reason: str = field(default="", compare=False, metadata=UNSAVED)
+
+    @property
+    def leader(self) -> int | None:
+        """The VMID of the partner whose migration takes this guest along; None if it has a migration of its own."""
+        return self.along
 
     @property
     def needs_maintenance(self) -> bool:

@@ -14,7 +14,7 @@ from ...model.moves.move import Mode
 from ...model.verdicts.final_state import GuestStart, moved_live_at
 from .plan import Move
 
-OPEN = WAITING, SYNCING, MOVING, ALONG = "waiting", "syncing", "moving", "along"
+OPEN = WAITING, SYNCING, MOVING, AS_PARTNER = "waiting", "syncing", "moving", "along"
 MAINTENANCE, DONE, FAILED = "maintenance", "done", "failed"
 
 
@@ -120,7 +120,7 @@ def initial_guest_states(entries: Collection[DrainMove], expected_to_run: Iterab
         if not start.ran:
             starts[vmid] = replace(start, ran=True, arrived=False)
     for entry in entries:
-        if entry.stage == ALONG or (entry.asked and (entry.open or entry.stage == MAINTENANCE)):
+        if entry.stage == AS_PARTNER or (entry.asked and (entry.open or entry.stage == MAINTENANCE)):
             # A guest may be off or paused for a moment while its move goes on.
             starts[entry.move.guest] = GuestStart(entry.guest, ran=False)
     return list(starts.values())

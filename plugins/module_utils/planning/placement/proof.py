@@ -257,7 +257,7 @@ def _check_homes_take_turns(replay: _Replay, moves: Iterable[Move], nodes: Colle
     homes = Homes(replay.policy.judge.homes, nodes)
     down: dict[str, Move] = {}
     for move in sorted((move for move in moves if move.mode is Mode.RESTART), key=lambda move: move.start):
-        home = homes.of(move.along or move.guest, move.source)
+        home = homes.of(move.leader or move.guest, move.source)
         for other_home, other in down.items():
             if other_home != home and other.booted_at > move.start + _ROUNDING_S:
                 replay.broken.append(f"{move.label} of {home} would be down with {other.label} of {other_home}.")

@@ -76,7 +76,7 @@ class Repair:
                 group = [first]
                 seen.add(first)
                 for rule in group:
-                    guests = (other for vmid in rule.guests for other in self.affinity.unit(vmid))
+                    guests = (other for vmid in rule.guests for other in self.affinity.partner_group(vmid))
                     new = [other for other in self._rules_of(guests) if other not in seen]
                     seen.update(new)
                     group += new
@@ -85,7 +85,7 @@ class Repair:
     def _fewest_moves(self, rules: Sequence[PlacementRule]) -> Shift:
         """Return the smallest set of moves after which all of the rules hold; empty if none was found."""
         self._tries = 0
-        movable = {other for rule in rules for vmid in rule.guests for other in self.affinity.unit(vmid)}
+        movable = {other for rule in rules for vmid in rule.guests for other in self.affinity.partner_group(vmid)}
         most_moves = sum(map(self._may_move, movable))
         for limit in range(1, most_moves + 1):
             if found := self._search(rules, {}, limit):
@@ -102,8 +102,10 @@ class Repair:
             return {}
         if not needed:
             return done
-        units = dict.fromkeys(self.affinity.unit(vmid) for vmid in self._culprits(worst, done) if vmid not in done)
-        shifts = [done | shift for unit in units for shift in self._shifts_to_each_node(unit)]
+        groups = dict.fromkeys(
+            self.affinity.partner_group(vmid) for vmid in self._culprits(worst, done) if vmid not in done
+        )
+        shifts = [done | shift for vmids in groups for shift in self._shifts_to_each_node(vmids)]
         self._tries += len(shifts)
         shifts.sort(key=lambda shift: (self._change_in_excess(shift), self._cost(shift)))
         hopeful = (shift for shift in shifts if len(shift) + self._moves_still_needed(worst, shift) <= limit)
@@ -131,17 +133,17 @@ class Repair:
 
     def _candidate_shifts(self, rule: PlacementRule) -> Iterator[Shift]:
         """Yield a move of each guest of the rule to each node, alone and with its partners."""
-        units = {self.affinity.unit(vmid) for vmid in rule.guests}
+        groups = {self.affinity.partner_group(vmid) for vmid in rule.guests}
         for vmid in rule.guests:
             partners = self.placement.partners(vmid)
-            units.add(tuple(sorted({other for partner in partners for other in self.affinity.unit(partner)})))
-        for unit in sorted(units):
-            yield from self._shifts_to_each_node(unit)
+            groups.add(tuple(sorted({other for partner in partners for other in self.affinity.partner_group(partner)})))
+        for vmids in sorted(groups):
+            yield from self._shifts_to_each_node(vmids)
 
-    def _shifts_to_each_node(self, unit: Collection[int]) -> Iterator[Shift]:
+    def _shifts_to_each_node(self, vmids: Collection[int]) -> Iterator[Shift]:
         """Yield for each node the moves that gather the guests there, if all of them may move."""
         for node in self.nodes:
-            shift = {vmid: node for vmid in unit if self.where[vmid] != node}
+            shift = {vmid: node for vmid in vmids if self.where[vmid] != node}
             if shift and all(map(self._may_move, shift)):
                 yield shift
 

@@ -35,7 +35,7 @@ def judge_shutdowns(
     for move in moves:
         guest = state.guest(move.guest)
         if move.mode is Mode.RESTART and guest is not None and guest.running and guest.node == move.source:
-            possible = policy.plain_reboot and move.along is None and policy.pinned is not Pinned.AUTO
+            possible = policy.plain_reboot and move.leader is None and policy.pinned is not Pinned.AUTO
             shutdown = GuestShutdown(
                 guest, state, Occasion.MIGRATION, managed=move.ha, terms=policy.judge.terms, reboot_possible=possible
             )

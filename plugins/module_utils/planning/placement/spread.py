@@ -51,12 +51,12 @@ def plan_spread(
         target, reason = (found.target, found.reason) if found else (targets[0], "")
         mode = Mode.RESTART if restart and guest.running else None
         facts = movers.move(guest, find_node(state, target), mode, others_follow=True)
-        along = leaders.get(guest.vmid)
+        leader = leaders.get(guest.vmid)
         others = tuple(name for name in targets if name != target)
-        how = How.ALONG if along else How.REQUEST
+        how = How.AS_PARTNER if leader else How.REQUEST
         placed.append(
             PlacedGuest(
-                movers.judge(facts), resources_for_move(facts), how=how, along=along, others=others, reason=reason
+                movers.judge(facts), resources_for_move(facts), how=how, leader=leader, others=others, reason=reason
             )
         )
     rates = Rates.of(state, policy.judge.thresholds)

@@ -45,9 +45,9 @@ def _keep_those_that_ha_leaves(search: TargetSearch) -> None:
             search.left_by_ha.add(vmid)
     new_leaders: dict[int, int] = {}
     for vmid, item in search.placed.items():
-        if item.along is not None and item.along in search.left_by_ha:
-            leader = new_leaders.setdefault(item.along, vmid)
-            search.placed[vmid] = replace(item, along=None if leader == vmid else leader)
+        if item.leader is not None and item.leader in search.left_by_ha:
+            leader = new_leaders.setdefault(item.leader, vmid)
+            search.placed[vmid] = replace(item, leader=None if leader == vmid else leader)
 
 
 def _choose_by_cost(search: TargetSearch) -> None:

@@ -77,9 +77,9 @@ def order_moves(placed: Iterable[PlacedGuest], seconds_of: Mapping[int, float]) 
     """
     longest_first = sorted(placed, key=lambda item: (-seconds_of[item.guest.vmid], item.guest.vmid))
     kinds = group_by_key(
-        ((not item.replica, not item.judged.facts.managed), item) for item in longest_first if item.along is None
+        ((not item.replica, not item.judged.facts.managed), item) for item in longest_first if item.leader is None
     )
-    behind = group_by_key((item.along, item) for item in longest_first if item.along is not None)
+    behind = group_by_key((item.leader, item) for item in longest_first if item.leader is not None)
     *others, last = [kinds[key] for key in sorted(kinds)] or [[]]
     middle = max(0, len(last) - LAST)
     found: list[PlacedGuest] = []
@@ -137,7 +137,7 @@ def _homes_that_go_down(items: Iterable[PlacedGuest], homes: Homes) -> dict[int,
     found = {}
     for item in items:
         if item.judged.facts.mode is Mode.RESTART:
-            leader = item.along or item.guest.vmid
+            leader = item.leader or item.guest.vmid
             found[leader] = homes.of(leader, item.guest.node)
     return found
 
@@ -169,9 +169,9 @@ def schedule_moves(
         replace(
             job_of(item.judged.facts, estimates[item.guest.vmid], rates),
             after=tuple(other for other in item.after if other in estimates),
-            beside=item.along if item.along in estimates else None,
+            beside=item.leader if item.leader in estimates else None,
             budgets=_restart_limits(item, budgets),
-            home=down.get(item.along or item.guest.vmid, ""),
+            home=down.get(item.leader or item.guest.vmid, ""),
             boot=boots.get(item.guest.vmid, 0.0),
             exclusive=item.guest.vmid in alone,
         )
@@ -217,7 +217,7 @@ def schedule_moves(
             ha=facts.managed,
             steered=item.steered,
             how=item.how,
-            along=item.along,
+            along=item.leader,
             memory=item.need.memory,
             disks=dict(item.need.disks),
             warnings=tuple(sorted(warnings)),

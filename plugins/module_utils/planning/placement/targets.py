@@ -54,6 +54,9 @@ EJECTIONS = 24
 class TargetSearch:
     """Find a target for each guest that has to leave ``source``.
 
+    A *unit* is more than a partner group: it also has the guests that a placement rule, or a network of their node,
+    keeps with a member. A unit gets one target if it can, but only its partner groups migrate on one request.
+
     :ivar levels: the version of each node; guests only go to nodes of the same version or a newer one.
     :ivar worse: nodes to avoid if possible.
     :ivar beside: other nodes that are emptied at the same time.
@@ -203,7 +206,7 @@ class TargetSearch:
         vmids: set[int] = set()
         waiting = {vmid}
         while waiting:
-            new = {member for other in waiting for member in self.affinity.unit(other)} - vmids
+            new = {member for other in waiting for member in self.affinity.partner_group(other)} - vmids
             vmids |= new
             partners = set[int]().union(*map(self._partners, new))
             waiting = set(filter(self._may_leave, partners - vmids))
@@ -244,7 +247,7 @@ class TargetSearch:
         hindrance = self._place_by_least_means(unit)
         if hindrance is None:
             return
-        parts = sorted({self.affinity.unit(guest.vmid) for guest in unit})
+        parts = sorted({self.affinity.partner_group(guest.vmid) for guest in unit})
         if len(parts) > 1:
             # A preferred rule yields. A strict one blocks each part that would leave the others behind.
             for part in parts:
@@ -346,7 +349,9 @@ class TargetSearch:
             return False
         # A preferred rule yields before a VM restarts. HA moves partners in the way of the first, and maintenance mode
         # moves VMs live.
-        is_one_request = len(self.affinity.unit(unit[0].vmid)) == len(unit) and self._how_to_move(unit) is How.REQUEST
+        is_one_request = (
+            len(self.affinity.partner_group(unit[0].vmid)) == len(unit) and self._how_to_move(unit) is How.REQUEST
+        )
         return is_one_request and unit[0].type == "qemu" and unit[0].condition is Condition.RUNNING
 
     def facts_for(
@@ -442,7 +447,7 @@ class TargetSearch:
         """Return whether a guest on a target can move by itself, to make room."""
         vmid = guest.vmid
         is_free = vmid not in self.placed and vmid not in self.policy.staying
-        return is_free and len(self.affinity.unit(vmid)) == 1 and not self.placement.of(vmid)
+        return is_free and len(self.affinity.partner_group(vmid)) == 1 and not self.placement.of(vmid)
 
     def _urgency(self, unit: tuple[Guest, ...]) -> tuple[int, int, bool, int, int]:
         """Return the sort key of a group: fewest possible nodes first, then who spares a restart, then most memory."""
@@ -719,8 +724,8 @@ class TargetSearch:
         left_to_ha = [item for item in self.placed.values() if item.how is How.MAINTENANCE]
         for name in sorted(ha_choices):
             others = (item.guest for item in left_to_ha if item.target != name)
-            along = [guest for guest in others if name in self.affinity.stable_nodes(guest.vmid, self.staying)]
-            if not ledger.fits(name, ResourceNeed.memory_of(guest for guest in (*unit, *along) if guest.node != name)):
+            beside = [guest for guest in others if name in self.affinity.stable_nodes(guest.vmid, self.staying)]
+            if not ledger.fits(name, ResourceNeed.memory_of(guest for guest in (*unit, *beside) if guest.node != name)):
                 why.note_ha_chooses_target(nodes, f"it might choose {name}, which lacks the memory")
                 return False
         return True
@@ -754,12 +759,12 @@ class TargetSearch:
             if blocking := self._blocking(judged, how):
                 why.blocked(node.name, blocking)
                 return None
-            partners = [other for other in unit if other.vmid in self.affinity.unit(guest.vmid)]
+            partners = [other for other in unit if other.vmid in self.affinity.partner_group(guest.vmid)]
             leader = next((other.vmid for other in partners if other.node in self.sources), partners[0].vmid)
-            along = leader if guest.vmid != leader else None
-            kind = How.ALONG if along and how is How.REQUEST else how
+            is_partner = guest.vmid != leader
+            kind = How.AS_PARTNER if is_partner and how is How.REQUEST else how
             not_live = self.movers.judge(replace(facts, mode=Mode.ONLINE)).blocking if facts.restarts_vm else ()
-            found.append(PlacedGuest(judged, need, how=kind, along=along, not_live=not_live))
+            found.append(PlacedGuest(judged, need, how=kind, leader=leader if is_partner else None, not_live=not_live))
         return found
 
     def _commit_placement(self, found: list[PlacedGuest], others: tuple[str, ...], reason: str = "") -> None:
@@ -857,4 +862,4 @@ class TargetSearch:
     def moves_alone(self, item: PlacedGuest) -> bool:
         """Return whether the guest leaves a node being emptied without any partner."""
         unit = self._unit(item.guest.vmid)
-        return item.along is None and item.guest.node in self.sources and len(unit) == 1
+        return item.leader is None and item.guest.node in self.sources and len(unit) == 1

@@ -60,9 +60,9 @@ class DetourSearch:
         occupied = {guest.node for guest in away}
         blocked = [guest for guest in away if self.homes[guest.vmid] in occupied]
         blocked.sort(key=lambda guest: (guest.maxmem, guest.vmid))
-        units = list(dict.fromkeys(self.affinity.unit(guest.vmid) for guest in blocked))[:TRIES]
+        partner_groups = list(dict.fromkeys(self.affinity.partner_group(guest.vmid) for guest in blocked))[:TRIES]
         for with_residents in (False, True):
-            detours = [self._detour_for(unit, with_residents=with_residents) for unit in units]
+            detours = [self._detour_for(vmids, with_residents=with_residents) for vmids in partner_groups]
             for detour in sorted(filter(None, detours), key=lambda detour: detour.cost):
                 if self._ends_at_home(detour):
                     return detour
@@ -77,15 +77,15 @@ class DetourSearch:
         return tuple(filter(None, map(self.state.guest, vmids)))
 
     def _detour_for(self, vmids: Sequence[int], *, with_residents: bool) -> Detour | None:
-        """Return the moves that clear the home of a unit for it; None if there are none."""
+        """Return the moves that clear the home of a partner group for it; None if there are none."""
         if not self.homes.keys() >= set(vmids):
             return None
-        unit, home = self._guests(vmids), self.homes[vmids[0]]
+        partner_group, home = self._guests(vmids), self.homes[vmids[0]]
         order = self._new_order()
-        if not order.is_occupied(unit, home):
+        if not order.is_occupied(partner_group, home):
             return None
         aside: list[PlacedGuest] = []
-        for group in self._candidates(order, unit, with_residents=with_residents):
+        for group in self._candidates(order, partner_group, with_residents=with_residents):
             items = self._step_aside(order, group)
             if not items:
                 continue
@@ -94,18 +94,18 @@ class DetourSearch:
                 return None
             order.add(items)
             order.end_wave()
-            if not order.is_occupied(unit, home):
+            if not order.is_occupied(partner_group, home):
                 return Detour(aside, {item.guest.vmid: self.homes.get(item.guest.vmid, home) for item in aside})
         return None
 
-    def _candidates(self, order: ReturnOrder, unit: Group, *, with_residents: bool) -> list[Group]:
-        """Return the units that may leave the home of ``unit`` for a while, the best first.
+    def _candidates(self, order: ReturnOrder, partner_group: Group, *, with_residents: bool) -> list[Group]:
+        """Return the partner groups that may leave the home of ``partner_group`` for a while, the best first.
 
         Rivals come first, then VMs, which keep running: the smallest that makes enough room, or else the largest.
         """
-        home = self.homes[unit[0].vmid]
-        rivals = {rival.vmid for guest in unit for rival in order.rivals(guest, home)}
-        lack = order.ledger.memory_taken_by(ResourceNeed.memory_of(unit)) - order.ledger.memory_left(home)
+        home = self.homes[partner_group[0].vmid]
+        rivals = {rival.vmid for guest in partner_group for rival in order.rivals(guest, home)}
+        lack = order.ledger.memory_taken_by(ResourceNeed.memory_of(partner_group)) - order.ledger.memory_left(home)
 
         def rank(guest: Guest) -> tuple[bool, bool, bool, bool, int, int]:
             is_enough = guest.memory_in_use >= lack
@@ -117,15 +117,15 @@ class DetourSearch:
         movable = [
             guest for guest in in_the_way if guest.vmid in self.homes or (with_residents and self._may_disturb(guest))
         ]
-        units = dict.fromkeys(self.affinity.unit(guest.vmid) for guest in sorted(movable, key=rank))
-        return list(map(self._guests, units))
+        partner_groups = dict.fromkeys(self.affinity.partner_group(guest.vmid) for guest in sorted(movable, key=rank))
+        return list(map(self._guests, partner_groups))
 
     def _may_disturb(self, guest: Guest) -> bool:
         """Return whether a guest that is not waiting to return may step aside: a VM that nothing ties to its node."""
         options = self.policy.judge
         if not is_running(guest) or guest.type != "qemu" or guest.vmid in self.policy.exclude:
             return False
-        if len(self.affinity.unit(guest.vmid)) > 1 or guest.vmid in options.placement.home:
+        if len(self.affinity.partner_group(guest.vmid)) > 1 or guest.vmid in options.placement.home:
             return False
         # It gets its ISO back as soon as it is at home.
         return guest.vmid not in options.changes

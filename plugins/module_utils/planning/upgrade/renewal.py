@@ -40,7 +40,7 @@ class RenewalTargetSearch(TargetSearch):
         for vmid, item in list(self.placed.items()):
             if item.how is How.MAINTENANCE:
                 why = f"an HA rule keeps it on {self.source}"
-            elif not self.policy.exclude.isdisjoint(self.affinity.unit(vmid)):
+            elif not self.policy.exclude.isdisjoint(self.affinity.partner_group(vmid)):
                 why = "the HA manager would migrate other guests with it"
             else:
                 continue

@@ -60,11 +60,11 @@ class ReturnOrder:
         """
         waiting = self._place_in_waves(list(self._groups(wanted)), wanted)
         # A preferred rule yields. A strict one blocks each part that would leave the others behind.
-        units = [unit for group in waiting for unit in self._units(group)]
-        if len(units) > len(waiting):
-            waiting = self._place_in_waves(units, wanted)
-        for unit in waiting:
-            self._explain(unit, wanted[unit[0].vmid])
+        partner_groups = [part for group in waiting for part in self._partner_groups(group)]
+        if len(partner_groups) > len(waiting):
+            waiting = self._place_in_waves(partner_groups, wanted)
+        for partner_group in waiting:
+            self._explain(partner_group, wanted[partner_group[0].vmid])
 
     def try_target(self, group: Group, target: str) -> list[PlacedGuest]:
         """Return the guests as placed on the node in the present wave, without taking room; nothing if refused."""
@@ -117,14 +117,14 @@ class ReturnOrder:
                 if left.get(vmid) == target:
                     del left[vmid]
                     members.append(vmid)
-                    unseen += [*self.affinity.unit(vmid), *self.policy.judge.placement.partners(vmid)]
+                    unseen += [*self.affinity.partner_group(vmid), *self.policy.judge.placement.partners(vmid)]
             if members:
                 yield tuple(filter(None, map(self.state.guest, sorted(members))))
 
-    def _units(self, group: Group) -> list[Group]:
+    def _partner_groups(self, group: Group) -> list[Group]:
         """Split a group into the parts that HA moves together."""
-        units = sorted({self.affinity.unit(guest.vmid) for guest in group})
-        return [tuple(guest for guest in group if guest.vmid in unit) for unit in units]
+        partner_groups = sorted({self.affinity.partner_group(guest.vmid) for guest in group})
+        return [tuple(guest for guest in group if guest.vmid in partner_group) for partner_group in partner_groups]
 
     def _place_in_waves(self, waiting: list[Group], wanted: Mapping[int, str]) -> list[Group]:
         """Place groups until none can go any more, and return the rest.
@@ -163,10 +163,10 @@ class ReturnOrder:
 
     def _moved_with(self, guest: Guest, group: Group, target: str) -> tuple[int, ...]:
         """Return the guest and the partners that HA takes along. Running guests can rejoin a stopped partner."""
-        unit = self.affinity.unit(guest.vmid)
-        if len(unit) == 1 or not any(other.running for other in group):
-            return unit
-        partners = filter(None, map(self.state.guest, unit))
+        partner_group = self.affinity.partner_group(guest.vmid)
+        if len(partner_group) == 1 or not any(other.running for other in group):
+            return partner_group
+        partners = filter(None, map(self.state.guest, partner_group))
         return tuple(other.vmid for other in partners if other.running or other.node != target)
 
     def _objection(self, guest: Guest, group: Group, target: str) -> str:
@@ -198,30 +198,30 @@ class ReturnOrder:
             not_live = judged.blocking
             judged = movers.judge(replace(judged.facts, mode=Mode.RESTART))
         leader = self._moved_with(guest, group, target)[0]
-        along = leader if leader != guest.vmid else None
+        is_partner = leader != guest.vmid
         return PlacedGuest(
             judged,
             resources_for_move(judged.facts),
-            how=How.ALONG if along else How.REQUEST,
-            along=along,
+            how=How.AS_PARTNER if is_partner else How.REQUEST,
+            leader=leader if is_partner else None,
             after=self._departed[target],
             not_live=not_live,
         )
 
-    def _explain(self, unit: Group, target: str) -> None:
-        """Note for each guest of a unit why it cannot go."""
-        causes = {guest.vmid: self._cause(guest, unit, target) for guest in unit}
+    def _explain(self, partner_group: Group, target: str) -> None:
+        """Note for each guest of a partner group why it cannot go."""
+        causes = {guest.vmid: self._cause(guest, partner_group, target) for guest in partner_group}
         otherwise = f"there is no room for it on {target}"
         if any(causes.values()):
             otherwise = "a guest that belongs with it cannot return"
         for vmid, cause in causes.items():
             self.refused[vmid] = cause or otherwise
 
-    def _cause(self, guest: Guest, unit: Group, target: str) -> str:
+    def _cause(self, guest: Guest, partner_group: Group, target: str) -> str:
         """Return the rule or finding that keeps the guest from the node; empty if there is none."""
-        if objection := self._objection(guest, unit, target):
+        if objection := self._objection(guest, partner_group, target):
             return objection
-        if blocking := self._judge(guest, unit, target).judged.blocking:
+        if blocking := self._judge(guest, partner_group, target).judged.blocking:
             return blocking[0].in_plan().with_remedy
         if rivals := self.rivals(guest, target):
             return f"a negative affinity rule separates it from {rivals[0].label}, which stays on {target}"

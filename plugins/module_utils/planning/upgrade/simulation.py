@@ -309,7 +309,7 @@ class UpgradeSimulation:
         # A guest that is taken along belongs to the step of the one that takes it.
         steps = {}
         for vmid, item in placing.placed.items():
-            leader = placing.placed.get(item.along or vmid, item)
+            leader = placing.placed.get(item.leader or vmid, item)
             steps[vmid] = numbers.get(leader.guest.node, numbers[placing.source])
         timed = self._add_moves(placed, numbers[placing.source], steps=steps, emptied=placing.sources)
         held, findings = judge_shutdowns(placing.state, placing.policy, timed.moves, held)
@@ -469,7 +469,7 @@ class UpgradeSimulation:
             elif guest is not None and guest.node != node:
                 facts = movers.move(guest, target)
                 back.append(
-                    PlacedGuest(movers.judge(facts), resources_for_move(facts), how=How.FAILBACK, along=item.along)
+                    PlacedGuest(movers.judge(facts), resources_for_move(facts), how=How.FAILBACK, leader=item.leader)
                 )
         found = self._add_moves(back, number)
         self.time = max(self.time, found.end)

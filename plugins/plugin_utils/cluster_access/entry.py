@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The one door to the cluster: collects what is said, lets :func:`choose` decide, and logs in."""
+"""Gives a task its access to the cluster: collects what is said, lets :func:`choose` decide, and logs in."""
 
 from __future__ import annotations
 

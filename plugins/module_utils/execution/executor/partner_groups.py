@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""HA migrates a group of partners on one request. This is the one owner of such groups; a lone guest is a group of one.
+"""HA migrates a partner group on one request. This is the one owner of such groups; a lone guest is a group of one.
 
 Only one member is requested. Each other member is followed like any migration once HA has started it, so it holds a
 slot, and has only arrived when it is in the state that it had.
@@ -12,15 +12,16 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 
 from ...api.errors import MobilityError, TaskFailed
+from ...model.cluster.resources import Guest
 from ...model.moves.move import Mode
-from ...planning.placement.progress import ALONG, DONE, FAILED, MAINTENANCE, MOVING, WAITING, DrainMove
+from ...planning.placement.progress import AS_PARTNER, DONE, FAILED, MAINTENANCE, MOVING, WAITING, DrainMove
 from ..move.follow import MoveFollower
 from ..move.handle import MoveHandle
 from ..move.in_progress import adopted_move, shows_no_move
 from .state import RunState
 from .view import ClusterView
 
-COMES_ALONG = 180.0
+PARTNER_WAIT_S = 180.0
 """Seconds for which a partner may still follow a member that has arrived. Then it is requested like any other guest."""
 LINGERS = 900.0
 """The most seconds for which a migration that was given up, but goes on, holds its slot and keeps its group back."""
@@ -39,8 +40,8 @@ class _Expected:
 
 
 @dataclass(slots=True)
-class Groups:
-    """The groups of one run.
+class PartnerGroups:
+    """The partner groups of one run.
 
     :ivar first_failures: the error of each partner's first attempt that HA is left to repeat, by move ID.
     """
@@ -73,7 +74,7 @@ class Groups:
         self._members = {entry.move.id: [entry] for entry in entries}
         for entry in entries:
             latest[entry.move.guest] = entry
-            if leader := latest.get(entry.move.along or 0):
+            if leader := latest.get(entry.move.leader or 0):
                 self._members[entry.move.id] = self._members[leader.move.id]
                 self._members[leader.move.id].append(entry)
 
@@ -85,19 +86,22 @@ class Groups:
             return
         for partner in self.partners(entry):
             guest = self.view.guest(partner.move.guest)
-            if guest is None or partner.harm or partner.stage in (MOVING, MAINTENANCE):
-                continue
-            has_landed = guest.node == request.target
-            if partner.stage != ALONG and (has_landed or request.adopted):
-                continue
-            source = partner.move.source if has_landed else guest.node
-            moving = adopted_move(self.view.session, guest, source, request.target, ha=True)
-            if request.restarts_vm and moving.was_running:
-                moving.mode = Mode.RESTART.value
-            self._expected[partner.move.id] = _Expected(moving, entry, request)
-            self._alone_since.pop(partner.move.id, None)
-            if partner.stage != ALONG:
-                self.state.change(partner, stage=ALONG)
+            if guest is not None and _is_taken_along(partner, guest, request):
+                self._expect(partner, guest, entry, request)
+
+    def _expect(self, partner: DrainMove, guest: Guest, requested: DrainMove, request: MoveHandle) -> None:
+        source = guest.node
+        if source == request.target:
+            # HA was faster than our look at the guests.
+            source = partner.move.source
+        moving = adopted_move(self.view.session, guest, source, request.target, ha=True)
+        if request.restarts_vm and moving.was_running:
+            # HA moves all partners in the way in which it was asked to move the first.
+            moving.mode = Mode.RESTART.value
+        self._expected[partner.move.id] = _Expected(moving, requested, request)
+        self._alone_since.pop(partner.move.id, None)
+        if partner.stage != AS_PARTNER:
+            self.state.change(partner, stage=AS_PARTNER)
 
     def note_failure(self, entry: DrainMove) -> None:
         """Note that a member is no longer followed, although HA may still migrate it."""
@@ -110,7 +114,7 @@ class Groups:
         Only a partner's first failure is waited out, and only if the guest is unharmed on its source.
         """
         moving, setback = follower.moving, error.setback
-        if not (entry.move.along and moving.ha and moving.adopted) or entry.move.id in self.first_failures:
+        if not (entry.move.leader and moving.ha and moving.adopted) or entry.move.id in self.first_failures:
             return False
         if not isinstance(error, TaskFailed) or not setback.retry or setback.halted or setback.leftovers:
             return False
@@ -118,7 +122,7 @@ class Groups:
         if setback.node != moving.source or follower.verdict.taken_to:
             return False
         self.first_failures[entry.move.id] = error
-        self.state.change(entry, stage=ALONG, handle=None)
+        self.state.change(entry, stage=AS_PARTNER, handle=None)
         return True
 
     def take_started(self) -> Iterator[tuple[DrainMove, MoveHandle]]:
@@ -138,12 +142,12 @@ class Groups:
 
     def unexpected(self) -> list[DrainMove]:
         """Return the partners that no request of this run takes along at present."""
-        partners = (entry for entry in self.state.entries.values() if entry.stage == ALONG)
+        partners = (entry for entry in self.state.entries.values() if entry.stage == AS_PARTNER)
         return [entry for entry in partners if entry.move.id not in self._expected]
 
     def is_led(self, entry: DrainMove) -> bool:
         """Return whether another member has yet to migrate, and so will take this partner along."""
-        return any(member.open and member.stage != ALONG for member in self.partners(entry))
+        return any(member.open and member.stage != AS_PARTNER for member in self.partners(entry))
 
     def failed_partner(self, entry: DrainMove) -> DrainMove | None:
         return next((member for member in self.partners(entry) if member.stage == FAILED), None)
@@ -151,7 +155,7 @@ class Groups:
     def is_overdue(self, entry: DrainMove) -> bool:
         """Return whether HA should have brought this partner to the others by now."""
         now = self.view.session.clock.monotonic()
-        return now - self._alone_since.setdefault(entry.move.id, now) > COMES_ALONG
+        return now - self._alone_since.setdefault(entry.move.id, now) > PARTNER_WAIT_S
 
     # ------------------------------------------------------------ slots and turns
 
@@ -171,7 +175,7 @@ class Groups:
         now = self.view.session.clock.monotonic()
         for number, failed_at in self._failed_at.items():
             entry = self.state.entries[number]
-            if entry.stage in (WAITING, ALONG, FAILED) and now - failed_at < LINGERS:
+            if entry.stage in (WAITING, AS_PARTNER, FAILED) and now - failed_at < LINGERS:
                 guest = self.view.guest(entry.move.guest)
                 if guest is not None and not shows_no_move(guest):
                     yield entry
@@ -187,3 +191,20 @@ class Groups:
         if all(member.handle is None for member in members):
             return set()
         return {member.move.id for member in members if member.handle is None}
+
+
+def _is_taken_along(partner: DrainMove, guest: Guest, request: MoveHandle) -> bool:
+    """Return whether the request for another member gives this partner a migration that has to be followed."""
+    if partner.harm:
+        # Its result has to keep naming the harm, whatever HA does next.
+        return False
+    if partner.stage in (MOVING, MAINTENANCE):
+        # It would be followed twice.
+        return False
+    if partner.stage == AS_PARTNER:
+        return True
+    if request.adopted:
+        # HA may only be repeating that one migration, and we would wait for this one in vain.
+        return False
+    # HA gives no command to a partner that is on the target.
+    return guest.node != request.target
