@@ -32,7 +32,7 @@ class Direct:
         self.host = f"{node}:8006"
         self.connection = Connection((self.host,), "root@pam")
         self.sent = 0
-        self.host_of = None
+        self.host_of = self.host_for_estimates = None
         self.encryption = {}
         self.typed_names = set()
         self.new_rows = {}

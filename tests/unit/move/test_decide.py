@@ -35,6 +35,7 @@ class Answers:
     """A session that knows its answers; counts what it is asked, and refuses to write."""
 
     typed_names = new_rows = ()
+    host_of = host_for_estimates = None
 
     def __init__(self, answers: dict[str, Any]) -> None:
         self.connection = Connection(("pve1:8006",), "root@pam")
