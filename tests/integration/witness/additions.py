@@ -1,14 +1,15 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Adds to a drawn cluster what few clusters have, but what changes a run: mixed partners, and large thin disks."""
+"""Adds to a drawn cluster what few clusters have, but what changes a run: mixed partners, thin disks, tags."""
 
 import random
 
 from tests.integration.witness import drawn
 from tests.integration.witness.goals import SOURCE
+from tests.integration.witness.limits import TAG
 
 PLAIN_SEEDS = (3, 9, 10, 16, 26, 98, 128, 220, 287, 294)
-"""These have found a fault without any addition, and must go on showing it."""
+"""These have found a fault without any addition, mishap or ``exclude``, and must go on showing it."""
 MIXED_CONTAINER = 210
 THIN = {"storage": "tank", "size": "200G", "used": "2G"}
 
@@ -21,6 +22,8 @@ def draw(seed):
         layout = _with_mixed_partners(dice, layout)
     if dice.random() < 0.2:
         layout = _with_thin_disk(dice, layout)
+    if dice.random() < 0.2:
+        layout = _with_tagged_containers(dice, layout)
     return layout if layout is not plain and seed not in PLAIN_SEEDS and drawn.is_at_rest(layout) else plain
 
 
@@ -43,3 +46,17 @@ def _with_thin_disk(dice, layout):
     guest |= dice.choice(({"type": "ct"}, {"replicate": [node for node in layout["nodes"] if node != SOURCE]}))
     storages = layout["storages"] | {"tank": layout["storages"]["tank"] | {"sparse": True}}
     return layout | {"guests": layout["guests"] | {120: guest}, "storages": storages}
+
+
+def _with_tagged_containers(dice, layout):
+    """Add two containers for ``max_down``, which mostly prefer their node."""
+    guest, ha = {"node": SOURCE, "type": "ct", "memory": "1G", "tags": [TAG], "ha": True}, layout["ha"]
+    # The balancer would restart them if they may run anywhere.
+    prefers = drawn.has_balancer(layout) or dice.random() < 0.75
+    if prefers and drawn.has_groups(layout):
+        guest |= {"ha": {"group": TAG}}
+        ha = ha | {"groups": ha["groups"] | {TAG: {"nodes": [SOURCE]}}}
+    elif prefers:
+        rule = {"type": "node-affinity", "resources": ["ct:220", "ct:221"], "nodes": [SOURCE]}
+        ha = ha | {"rules": ha["rules"] | {TAG: rule}}
+    return layout | {"guests": layout["guests"] | {220: guest, 221: guest}, "ha": ha}

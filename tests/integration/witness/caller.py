@@ -4,6 +4,7 @@
 
 import re
 
+from pve_lab.control import execute
 from pve_lab.guests.replication.jobs import jobs
 from tests.integration.witness import goals
 from tests.integration.witness.calls import SHUT_DOWN
@@ -23,8 +24,22 @@ class Caller(Run):
         self.call = call
         for storage in call.made_sparse:
             self.lab.put(f"/storage/{storage}", {"sparse": 1})
+        if call.loses_snapshots:
+            self._break_replicas(call.loses_snapshots)
         self.running = self._running()
         self._say(str(self.login))
+
+    def _break_replicas(self, name):
+        listed = execute(self.cluster, self.cluster.nodes[name], ["zfs", "list", "-H", "-t", "snapshot", "-o", "name"])
+        for snapshot in listed["output"].split():
+            self.world.type(name, f"zfs destroy {snapshot}")
+        for job in jobs(self.cluster).values():
+            self.lab.post(f"/nodes/{self.cluster.guest(job.guest).node}/replication/{job.id}/schedule_now")
+        self.lab.advance(OUTAGE / 2)
+
+    def guests_to_migrate(self):
+        named = (options["guest"] for module, options in self.call.tasks if module == "migrate")
+        return [vmid for words in named for vmid in self._guests(words)]
 
     def outcome(self, name):
         harm_before = set(lasting_harm(self.world))
@@ -96,6 +111,9 @@ class Caller(Run):
             return
         wanted = set(options.get("replicas") or [options["target"]]) - {self.cluster.guest(vmid).node}
         yield from (f"has no job to {target}" for target in sorted(wanted - targets))
+        if options.get("repair"):
+            rows = self.lab.get(f"/nodes/{self.cluster.guest(vmid).node}/replication")
+            yield from ("has a job that fails" for row in rows if row["guest"] == vmid and row["fail_count"])
 
     def _settings(self):
         """Also what the core modules are there to change."""

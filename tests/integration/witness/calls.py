@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from tests.integration.predictions import draw as twisted
 from tests.integration.predictions import draw_calls
 from tests.integration.witness import additions
-from tests.integration.witness.limits import CHOICES
+from tests.integration.witness.limits import CHOICES, max_down_for
 from tests.integration.witness.logins import FIREWALLED, LOGINS, WITH_HA, Login
 from tests.integration.witness.scenes import STORAGES
 
@@ -30,19 +30,38 @@ _EXTRAS = {
 
 @dataclass(frozen=True)
 class Call:
-    """:ivar tasks: the module and the options of each. :ivar made_sparse: storages that become sparse at the start."""
+    """:ivar tasks: the module and the options of each. :ivar made_sparse: storages that become sparse at the start.
+
+    :ivar loses_snapshots: the node whose ZFS snapshots are destroyed at the start, which breaks its replicas.
+    """
 
     layout: dict
     tasks: list
     login: Login
     made_sparse: tuple = ()
+    loses_snapshots: str = ""
 
 
 def draw_call(seed):
     dice = random.Random(f"call {seed}")
     login = dice.choice([LOGINS["root"], FIREWALLED, *LOGINS.values(), *WITH_HA.values()])
     kind = dice.choices((_of_predictions, _of_twists, _with_ha, _on_a_fleet), (3, 2, 3, 2))[0]
+    # A share of its own would change the calls that have found a fault.
+    if seed % 25 == 24:
+        kind = _of_repair
     return kind(dice, seed, login)
+
+
+def _of_repair(dice, _seed, login):
+    """Replicas that may be broken, of guests that may have a second disk on any storage."""
+    guests = {}
+    for vmid in range(100, 100 + dice.randint(1, 3)):
+        kind, first, second = dice.choice((("vm", "scsi0", "scsi1"), ("ct", "rootfs", "mp0")))
+        disks = {first: "tank:2G"} | dice.choice(({}, {second: "tank:1G"}, {second: "nas:1G"}))
+        guests[vmid] = {"node": "pve1", "memory": "1G", "type": kind, "disks": disks, "replicate": ["pve2"]}
+    layout = {"nodes": ["pve1", "pve2", "pve3"], "storages": STORAGES, "guests": guests}
+    tasks = _loop(dice, "replication_job", map(str, guests), target="pve2", repair=True)
+    return Call(layout, tasks, dice.choice((login, LOGINS["root"])), loses_snapshots=dice.choice(("", "pve2", "pve2")))
 
 
 def _of_predictions(dice, seed, login):
@@ -98,7 +117,8 @@ def _on(dice, layout, login, weights):
     target = dice.choice((others[0], dice.choice(others)))
     if kind in (_migrate, _move_disk) and dice.random() < 0.2:
         layout = layout | {"faults": [{"task": "vzstart", "effect": {"fail": "startup for container failed"}}]}
-    return Call(layout, kind(dice, guests, target), login)
+    limits = max_down_for(layout) if kind is _migrate else {}
+    return Call(layout, [(module, options | limits) for module, options in kind(dice, guests, target)], login)
 
 
 def _loop(dice, module, items, **options):

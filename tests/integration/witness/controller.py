@@ -122,6 +122,9 @@ class Controller:
         job.looked["shell"] = self.world.healthy_node()
         job.say = job.confirm = Screen(self.say).say
         with self._logged_in():
-            job.run()
+            self.run_job(job)
         if job.error:
             raise Failed(job.error)
+
+    def run_job(self, job):
+        job.run()

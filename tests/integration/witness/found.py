@@ -77,12 +77,26 @@ DRAWN = {
 }
 """The runs on drawn clusters that have found a fault, with the harm of release 1.7.0 if it shows there."""
 
-CHANGED = (
-    ("409/call", "slower: replication_job takes *"),
-    ("6/maintenance", "places: 100 is on pve2, not pve1"),
-    ("38/call", "fails: * mode is offline*"),
-    ("57/drain", "shutdowns: of * 110, *"),
-    ("36/call", "logins: migrate logs in to *"),
-    ("1/drain", "key: the result of drain lacks failure.plan"),
-)
-"""Runs in which release 1.9.0 differs from 1.8.0 without intent, with the line that shows it."""
+CHANGED = {
+    ("1.9.0", "1.8.0"): (
+        ("409/call", "slower: replication_job takes *"),
+        ("6/maintenance", "places: 100 is on pve2, not pve1"),
+        ("38/call", "fails: * mode is offline*"),
+        ("57/drain", "shutdowns: 1 of 110, not 0"),
+        ("36/call", "logins: migrate logs in to *"),
+        ("1/drain", "key: the result of drain lacks failure.plan"),
+    ),
+    ("61f694b6", "1.9.0"): (
+        # The first attempt of a partner fails, and HA repeats it.
+        ("659/call", "fails: * fault injected *"),
+        ("17/drain", "migrations: 3 of 110, not 2"),
+        ("77/drain", "shutdowns: 1 of 110, not 0"),
+        # node_maintenance lets HA shut down both containers of max_down at once.
+        ("20/maintenance", "shutdowns: 2 of 221, not 1"),
+        ("6/call", "warnings: * 'replica-no-rate'*"),
+        ("49/call", "fails: * lacks scsi1 *"),
+        # One failed login counts for the rest of a loop.
+        ("74/call", "fails: * with SSH as root*"),
+    ),
+}
+"""Runs in which a commit differs without intent from the release before it, with the line that shows it."""

@@ -4,20 +4,33 @@
 #
 # The intended differences from earlier releases. An entry covers its `kinds`, beside the release `from` and older ones,
 # if all of its conditions hold:
+#   shows                    a pattern for the line of this difference. Each entry has one
+#   at_most                  the largest excess over the release: seconds, or a count. Each measured kind needs it
 #   commands, options, says  a task of the checkout, and a pattern for what it has printed
 #   after                    a pattern for what any task of the run has printed
-#   shows, along_with        patterns for the line of this difference, and for that of any in the same run
+#   along_with               a pattern for the line of any difference in the same run. GUEST is the VMID of this one
 #   traits, release_was      words for the cluster and the login, and a pattern for why the release was wrong
-# `page` is a phrase under "From <release>" in docs/docsite/rst/updating.rst.
+# `page` is a phrase under "From <release>" in docs/docsite/rst/updating.rst. A mere warning needs none.
 
 end of maintenance mode gives failback back:
   from: 1.9.0
   harm: Guests stay away from their preferred node, and their failback stays off.
   page: gives back what the drain of that node has borrowed
-  kinds: [places, settings, migrations, shutdowns]
+  kinds: [settings]
   commands: [node_maintenance]
-  shows: '^of |is on pve1, not|^HA failback of \d+ is 1, not 0'
-  along_with: 'HA failback of \d+ is 1, not 0'
+  traits: [no max_down]
+  shows: '^HA failback of \d+ is 1, not 0'
+
+a guest goes home once with its failback:
+  from: 1.9.0
+  harm: The same.
+  page: gives back what the drain of that node has borrowed
+  kinds: [places, migrations, shutdowns]
+  commands: [node_maintenance]
+  traits: [no max_down]
+  shows: '^\d+ of \d+, not|is on pve1, not'
+  at_most: 1
+  along_with: 'HA failback of GUEST is 1, not 0'
 
 the way home is checked before failback is given back:
   from: 1.9.0
@@ -26,6 +39,8 @@ the way home is checked before failback is given back:
   kinds: [logins]
   commands: [node_maintenance]
   after: has turned off the failback
+  shows: '^node_maintenance logs in'
+  at_most: 4
 
 the balancer stays off with a failback:
   from: 1.9.0
@@ -33,17 +48,98 @@ the balancer stays off with a failback:
   page: keeps failback and the balancer off
   kinds: [settings]
   commands: [node_maintenance]
-  says: HA must not migrate .* back to
+  says: HA must not migrate .* back to|stay away until state=returned
   shows: '^crs of balancer'
 
-partners are followed:
+a failback that stays off is named:
   from: 1.9.0
-  harm: A task succeeds while a partner is on its way, or all groups with a container are down together.
-  page: waits for the HA partners
-  kinds: [slower, logins]
-  commands: [migrate, drain, return, recover_node, upgrade]
+  harm: Nobody learns why guests stay away, and how to end that.
+  kinds: [warnings]
+  commands: [node_maintenance]
+  after: has turned off the failback
+  shows: "Warning: (HA must not migrate .* back to|The failback of .* is off|HA's balancer is paused)"
+  at_most: 3
+
+failback stays off for max_down:
+  from: 1.9.0
+  harm: HA shuts down together what the drain has kept apart.
+  kinds: [warnings]
+  commands: [node_maintenance]
+  says: because HA would not obey max_down
+  shows: 'Warning: (The guests of pve1 stay away until state=returned|The drain of pve1 has turned off)'
+  at_most: 1
+
+failback obeys no other limit:
+  from: 1.9.0
+  harm: HA exceeds a limit of the drain in silence.
+  kinds: [warnings]
+  commands: [node_maintenance]
+  traits: [no max_down]
+  shows: 'Warning: HA brings the guests back to pve1 by itself, and does not obey'
+  at_most: 1
+
+work may outlast its timeout:
+  from: 1.9.0
+  harm: A task fails after an hour for a reason that was known before.
+  kinds: [warnings]
+  commands: [migrate, move_disk]
+  shows: 'may take \d+ h .*(but the task only waits|with a downtime of)'
+  # Each of up to five items prints it, and has it in its result.
+  at_most: 10
+
+the size of a thin disk is only a warning:
+  from: 1.9.0
+  harm: A loop of replicas waits for hours beside an empty pool.
+  kinds: [warnings]
+  commands: [replication_job]
+  shows: 'up to \d+ GiB needed for .* and the new replicas before it \(replica-space\)'
+  # Each of up to five items but the first.
+  at_most: 4
+
+a replica lacks a disk that has moved onto ZFS:
+  from: 1.9.0
+  harm: A guest cannot fail over, and nobody knows.
+  kinds: [warnings]
+  commands: [move_disk]
+  shows: 'has no replica on .* \(disk-replica-lost\)'
+  # Each of up to five items.
+  at_most: 5
+
+a drain names what it has borrowed:
+  from: 1.9.0
+  harm: Somebody ends maintenance mode by hand, and the guests stay away.
+  kinds: [warnings]
+  commands: [drain]
+  shows: 'Warning: The drain of pve1 has turned off'
+  at_most: 1
+
+an upgrade names the pause of the balancer:
+  from: 1.9.0
+  harm: A setting of the whole cluster changes in silence.
+  kinds: [warnings]
+  commands: [upgrade]
+  traits: [balancer]
+  shows: "Warning: HA's balancer is turned off for the whole cluster"
+  at_most: 1
+
+partners count against the limits:
+  from: 1.9.0
+  harm: A group exceeds a limit in silence.
+  kinds: [warnings]
+  commands: [migrate, return]
   traits: [partners]
-  says: 'ha-partners|along with|→ pve1 done'
+  shows: 'does not obey parallel[\w, ]* \(ha-ignores-limits\); guests that an HA rule keeps together'
+  at_most: 1
+
+a guest that still runs is only a warning:
+  from: 1.9.0
+  harm: A play cannot check a guest before it shuts it down.
+  kinds: [warnings]
+  commands: [preflight]
+  options: {mode: offline}
+  release_was: mode is offline
+  shows: "more of '(option-refused|space-unsure)'"
+  at_most: 10
 
 a partner is off:
   from: 1.9.0
@@ -52,6 +148,7 @@ a partner is off:
   kinds: [fails]
   commands: [migrate]
   traits: [container partner, failing starts]
+  shows: 'startup for container failed'
   release_was: is off after the migration of its group
 
 no shutdown while a guest is off:
@@ -62,111 +159,4 @@ no shutdown while a guest is off:
   commands: [migrate, move_disk]
   traits: [failing starts]
   says: is not shut down while .* is off
-
-failback would undo the migration:
-  from: 1.8.0
-  harm: HA migrates the guest on at once, and restarts a container twice.
-  page: block a migration that HA's failback would undo
-  kinds: [fails, places, settings]
-  commands: [migrate, preflight]
-  says: 'would migrate it away .* \(ha-preferred-node\)'
-
-an option does not work for one guest of a list:
-  from: 1.8.0
-  harm: A list ends half migrated, for a reason that was known before.
-  page: If an option does not work for one guest of a selection, none is migrated
-  kinds: [places, settings, key]
-  commands: [migrate]
-  says: 'guests did not migrate: .*(was not tried, because|the HA manager ignores|containers cannot migrate live)'
-  shows: '^(?!the result)|lacks guests\[\]\.failure\.seen_at'
-
-link speeds are read:
-  from: 1.8.0
-  harm: A long copy floods the link of corosync without a warning, and HA fences the node.
-  page: read the speed of the links by SSH
-  kinds: [logins]
-  commands: [migrate]
-  traits: [ha]
-  # No node twice: a loop must not repeat its logins.
-  shows: '^(?![^\]]*(pve\d)[^\]]*\1)'
-
-link speeds are read before an option is refused:
-  from: 1.8.0
-  harm: The same. One reading serves all checks of a task.
-  page: read the speed of the links by SSH
-  kinds: [logins]
-  commands: [migrate]
-  says: the HA manager ignores
-
-first copies of other jobs count:
-  from: 1.8.0
-  harm: A loop of replicas fills the pool.
-  page: It refuses a replica that cannot fit beside them
-  kinds: [fails]
-  commands: [replication_job]
-  shows: 'and the new replicas before it \(replica-space\)'
-
-preflight reads what a run would read:
-  from: 1.8.0
-  harm: A play passes its check without a warning that the migration then prints.
-  page: preflight also asks the nodes
-  kinds: [logins]
-  commands: [preflight]
-  traits: [inventory]
-
-a drain borrows failback:
-  from: 1.8.0
-  harm: HA migrates the guests that prefer the node all at once, to targets that were not checked.
-  page: turn off the failback of guests that prefer the node
-  kinds: [logins]
-  commands: [drain]
-  options: {pinned: auto}
-  traits: [no ssh]
-  says: has turned off the failback
-
-preflight refuses what migrate refuses:
-  from: 1.8.0
-  harm: A play passes its check, and then fails at the migration.
-  page: preflight refuses the options that migrate refuses
-  kinds: [fails]
-  commands: [preflight]
-  shows: '^(?!.*mode is offline).*\(option-refused\)'
-
-recovery waits for HA:
-  from: 1.8.0
-  harm: A guest that HA recovers later is missed, and replication overwrites its last data.
-  page: The run now waits for HA
-  kinds: [slower]
-  commands: [recover_node]
-  traits: [ha]
-  options: {powered_off: [pve1]}
-
-a job that cannot be held fails the recovery:
-  from: 1.8.0
-  harm: The run succeeds, and replication overwrites the last data when the node returns.
-  page: it fails if the token may not disable such a job
-  kinds: [fails]
-  commands: [recover_node]
-  shows: 'Datastore.Allocate on /storage \(PUT /cluster/replication/'
-  release_was: 'lost: no volume has'
-
-link speeds are read for the way home:
-  from: 1.8.0
-  harm: A long copy floods the link of corosync without a warning, and HA fences the node.
-  page: read the speed of the links by SSH
-  kinds: [logins]
-  commands: [recover_node]
-  options: {state: returned}
-  traits: [ha, inventory]
-  says: '→ pve1 done'
-
-a job that cannot be held comes before a guest that cannot be recovered:
-  from: 1.8.0
-  harm: The failure only names that guest, and replication overwrites the last data of another when the node returns.
-  page: it fails if the token may not disable such a job
-  kinds: [fails, key]
-  commands: [recover_node]
-  traits: ['8.4']
-  says: 'Keep pve1 off until this succeeds|cannot be recovered'
-  along_with: lacks held
-  release_was: cannot be recovered
+  shows: 'is not shut down while|is on pve\d, not pve\d, off|^(rootfs|unused disks) of'

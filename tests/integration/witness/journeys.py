@@ -1,11 +1,11 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Plays each kind of work on a drawn cluster. Nothing goes wrong, except for the node that is recovered."""
+"""Plays each kind of work on a drawn cluster. Only a mishap goes wrong, and the node that is recovered."""
 
 import random
 
 from tests.integration.witness import goals
-from tests.integration.witness.additions import MIXED_CONTAINER
+from tests.integration.witness.additions import MIXED_CONTAINER, PLAIN_SEEDS
 from tests.integration.witness.controller import Controller, Failed
 from tests.integration.witness.drawn import has_balancer, has_groups
 from tests.integration.witness.goals import SOURCE
@@ -13,13 +13,16 @@ from tests.integration.witness.judge import (
     MIGRATIONS,
     Harm,
     Judge,
+    balanced,
+    balanced_in_mode,
     changed_settings,
     guest_tasks,
     harm_to_guests,
     settings,
 )
-from tests.integration.witness.limits import CHOICES
+from tests.integration.witness.limits import CHOICES, max_down_for
 from tests.integration.witness.logins import LOGINS, ROOT, WITH_HA
+from tests.integration.witness.mishaps import MIGRATION
 from tests.integration.witness.run import Run
 from tests.integration.witness.trial import OUTAGE, SETTLE
 from tests.integration.witness.ways import partner_groups
@@ -31,7 +34,7 @@ class Journey(Run):
 
     def __init__(self, layout, seed, show=False, login=None):
         user = random.Random(f"user {seed}")
-        self.limits = user.choice(CHOICES)
+        self.limits = user.choice(CHOICES) | max_down_for(layout)
         super().__init__(layout, (LOGINS | WITH_HA)[login or user.choice(["root", *LOGINS, *WITH_HA])], show)
         self.seed, self.dice = seed, random.Random(f"work {seed}")
         self.judge = Judge(self.world, settings(self.cluster))
@@ -57,8 +60,29 @@ class Journey(Run):
         self._note_end()
         self.harms += harm_to_guests(self.world)
         self.harms += changed_settings(self.judge.before, self.cluster)
-        self.harms += self.judge.wrong_ways()
+        self.harms += [harm for harm in self.judge.wrong_ways() if harm not in self._restarts_by_balancer()]
         return self._reasons()
+
+    def _restarts_by_balancer(self):
+        """A failed migration leaves the nodes uneven, and the balancer is meant to be on during maintenance mode."""
+        if self.mishap.struck != MIGRATION:
+            return []
+        return [Harm("restarted", vmid) for vmid in balanced_in_mode(self.cluster, SOURCE)]
+
+    def guests_to_migrate(self):
+        return [vmid for vmid, node in self.homes.items() if node == SOURCE]
+
+    def _run(self, command):
+        """Return the result of a command, which gets a ``User``. It is repeated if it fails when the mishap strikes."""
+        struck_before = self.mishap.struck
+        try:
+            return command(self._user())
+        except Failed as failure:
+            if self.mishap.struck == struck_before:
+                raise
+            self._say(f"[failed] {failure}")
+        self.lab.advance(OUTAGE / 2)
+        return command(self._user())
 
     def _note_failure(self, failure):
         self._say(f"[failed] {failure}")
@@ -84,7 +108,7 @@ class Journey(Run):
         guests = [first, *(vmid for vmid in others if self.dice.random() < share)]
         try:
             with self._migrating(self.limits, partner_groups(self.cluster)):
-                self._user().module("migrate", guest=guests, target=targets, **self.limits)
+                self._run(lambda user: user.module("migrate", guest=guests, target=targets, **self.limits))
         except Failed as failure:
             # Each guest of a list is refused by itself.
             touched = {*self.shutdowns(), *guest_tasks(self.cluster, *MIGRATIONS)}
@@ -104,21 +128,36 @@ class Journey(Run):
         """A drain whose maintenance mode ``node_maintenance`` ends. A later return has to do the rest."""
         self.login = self.login.with_shells("ha")
         self._empty_the_node(True)
-        with self._migrating({}):
-            self._user().module("node_maintenance", node=SOURCE, state="inactive")
-        self.lab.advance(OUTAGE)
+        # HA may act after the task has ended.
+        with self._migrating(self.limits, afterwards=OUTAGE):
+            self._run(lambda user: user.module("node_maintenance", node=SOURCE, state="inactive"))
         self._note_end()
         self._return()
 
     def _empty_the_node(self, maintenance):
+        excluded = self._excluded(maintenance)
+        options = {"pinned": "auto", "require_empty": True, **self.limits}
+        if excluded:
+            options["exclude"] = [str(vmid) for vmid in excluded]
         with self._migrating(self.limits):
-            self._user().drain_node("drained", maintenance, pinned="auto", require_empty=True, **self.limits)
+            self._run(lambda user: user.drain_node("drained", maintenance, **options))
         self.lab.advance(OUTAGE)
-        self._claim(goals.drained(self.cluster))
+        self._claim(claim for claim in goals.drained(self.cluster) if claim[0] not in excluded)
+        touched = {*self.shutdowns(), *guest_tasks(self.cluster, *MIGRATIONS)} - set(balanced(self.cluster))
+        self._claim((vmid, "was not left alone") for vmid in excluded if vmid in touched)
+
+    def _excluded(self, maintenance):
+        """Return the guests for ``exclude``. Maintenance mode would take those of HA away."""
+        dice, guests = random.Random(f"exclude {self.seed}"), self.guests_to_migrate()
+        if maintenance:
+            guests = [vmid for vmid in guests if "ha" not in self.layout["guests"][vmid]]
+        if not guests or self.seed in PLAIN_SEEDS or dice.random() > 0.2:
+            return []
+        return [dice.choice(guests)]
 
     def _return(self):
         with self._migrating(self.limits):
-            self._user().drain_node("returned", **self.limits)
+            self._run(lambda user: user.drain_node("returned", **self.limits))
         self._claim_all_at_home()
 
     def _upgrade(self):
@@ -126,8 +165,9 @@ class Journey(Run):
         only_reboots = not is_major and "upgrade" not in self.layout["node_defaults"]
         homing = self.dice.choice(("end", "each"))
         self.login = self.login.with_shells()
+        variables = {"pinned": "auto", "homing": homing, "major": is_major, "restart_only": only_reboots, **self.limits}
         with self._migrating(self.limits):
-            self._user().upgrade(pinned="auto", homing=homing, major=is_major, restart_only=only_reboots, **self.limits)
+            self._run(lambda user: user.upgrade(**variables))
         self._claim(goals.nodes_upgraded(self.cluster.nodes, self.cluster))
         self._claim_all_at_home()
 
@@ -159,4 +199,5 @@ class Journey(Run):
         return ""
 
     def _recover(self, **options):
-        self._say("\n".join(self._user().module("recover_node", node=SOURCE, **options)["lines"]))
+        result = self._run(lambda user: user.module("recover_node", node=SOURCE, **options))
+        self._say("\n".join(result["lines"]))

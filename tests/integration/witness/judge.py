@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The judge. It reads the lab and the result of ``status``, and imports nothing from the collection."""
 
+import math
 import re
 from collections import Counter
 from dataclasses import dataclass, field
@@ -119,12 +120,20 @@ def guest_tasks(cluster, *types):
     return [int(task.id) for name in cluster.nodes for task in cluster.tasks.of_node(name) if task.type in types]
 
 
-def balanced(cluster, since=0):
+def balanced(cluster, since=0, until=math.inf):
     """Return the VMID of each guest that the balancer has moved, with its partners."""
-    journal = " ".join(text for time, _node, _daemon, text in cluster.ha.journal if time >= since)
+    journal = " ".join(text for time, _node, _daemon, text in cluster.ha.journal if since <= time < until)
     leaders = map(int, re.findall(r"auto rebalance - \w+ \w+:(\d+)", journal))
     groups = partner_groups(cluster)
     return [vmid for leader in leaders for vmid in next((group for group in groups if leader in group), [leader])]
+
+
+def balanced_in_mode(cluster, node):
+    """Return the guests that the balancer has only moved while the node was in maintenance mode."""
+    pattern = rf"node '{node}': state changed from .*'maintenance'"
+    changes = [time for time, _node, _daemon, text in cluster.ha.journal if re.match(pattern, text)]
+    began, ended = [*changes, math.inf, math.inf][:2]
+    return set(balanced(cluster, began, ended)) - {*balanced(cluster, until=began), *balanced(cluster, ended)}
 
 
 def partners_left(cluster, running, since):

@@ -1,9 +1,10 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Draws the limits of a run, and counts the migrations that ran at the same time."""
+"""Draws the limits of a run, and counts the migrations that ran, and the guests that were down, at the same time."""
 
 import re
 
+from tests.integration.witness.goals import works
 from tests.integration.witness.judge import Harm, balanced
 
 CHOICES = (
@@ -15,6 +16,35 @@ CHOICES = (
     {"max_pause": 5},
     {"parallel": 1, "max_pause": 5},
 )
+TAG = "dns"
+
+
+def tagged(layout):
+    return [vmid for vmid, guest in layout["guests"].items() if TAG in guest.get("tags", ())]
+
+
+def max_down_for(layout):
+    """Return the option for a cluster that has guests with the tag."""
+    return {"max_down": {TAG: 1}} if tagged(layout) else {}
+
+
+class Outages:
+    """Looks each second how many of some guests are down."""
+
+    def __init__(self, cluster, guests):
+        self._cluster, self._guests, self._seen = cluster, guests, []
+        if guests:
+            cluster.engine.every(1, self._look)
+
+    def _look(self):
+        self._seen.append((self._cluster.engine.now, sum(not works(self._cluster, vmid) for vmid in self._guests)))
+
+    def beyond(self, limits, since):
+        """Yield the harm if ``max_down`` was exceeded. No warning excuses that."""
+        most = max((count for time, count in self._seen if time >= since), default=0)
+        allowed = limits.get("max_down", {}).get(TAG, most)
+        if most > allowed:
+            yield Harm("crowded", "max_down", f"{most} guests were down at once with max_down={allowed}")
 
 
 def _target(task):

@@ -16,7 +16,7 @@ class Task:
     :ivar error: its message if it has failed. :ivar said: its warnings, its findings and all that it has printed.
     :ivar logins: the nodes to which it has tried to log in. :ivar keys: those of its result, such as ``failure.plan``.
     :ivar sure_keys: those of them that each row of their list has. :ivar kinds: those of its failures.
-    :ivar off: the guests that are off when it ends.
+    :ivar off: the guests that are off when it ends. :ivar warnings: each that it has printed.
     """
 
     command: str
@@ -29,6 +29,7 @@ class Task:
     sure_keys: list = field(default_factory=list)
     kinds: list = field(default_factory=list)
     off: list = field(default_factory=list)
+    warnings: list = field(default_factory=list)
 
 
 @dataclass(frozen=True)

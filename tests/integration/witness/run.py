@@ -10,7 +10,8 @@ from tests.helpers.wire import connected, scratch
 from tests.integration.witness.controller import Crashed
 from tests.integration.witness.goals import works
 from tests.integration.witness.judge import MIGRATIONS, Harm, balanced, guest_tasks, partners_left, settings
-from tests.integration.witness.limits import exceeded_limits
+from tests.integration.witness.limits import Outages, exceeded_limits, tagged
+from tests.integration.witness.mishaps import Mishap, draw_mishap
 from tests.integration.witness.outcome import REFUSED, RIGHT, WRONG, Outcome
 from tests.integration.witness.user import User
 from tests.integration.witness.ways import partner_groups
@@ -26,6 +27,13 @@ class Run:
         self.lab, self.cluster = self.world.lab, self.world.cluster
         self.harms, self.tasks, self.seen = [], [], {}
         self.is_finished, self.refusal = False, ""
+        self.mishap, self._outages = Mishap(), Outages(self.cluster, tagged(layout))
+
+    def add_mishap(self, name, guests):
+        """Let something fail once, if the run of this name has drawn that. :param guests: those that may migrate."""
+        self.mishap = draw_mishap(name, self.cluster, guests)
+        self._say(str(self.mishap))
+        self.mishap.prepare(self.cluster)
 
     @contextmanager
     def _playing(self):
@@ -40,7 +48,7 @@ class Run:
             print(f"{self.lab.now:7.1f} s  {text}")
 
     def _user(self):
-        return User(self.world, self._say, self.login, self.tasks)
+        return User(self.world, self._say, self.login, self.tasks, self.mishap)
 
     def _running(self):
         return {vmid for vmid in self.cluster.fs.vmlist if works(self.cluster, vmid)}
@@ -52,13 +60,19 @@ class Run:
         self.harms += [Harm("untrue", subject, f"it exits with 0, but {subject} {text}") for subject, text in missing]
 
     @contextmanager
-    def _migrating(self, limits, groups=()):
-        """Judge a command that migrates guests, if it succeeds. :param groups: see ``exceeded_limits``."""
+    def _migrating(self, limits, groups=(), afterwards=0):
+        """Judge a command that migrates guests, if it succeeds.
+
+        :param groups: see ``exceeded_limits``. :param afterwards: the seconds for which the limits hold after its end.
+        """
         since, first, running = self.cluster.engine.now, len(self.tasks), self._running()
         yield
+        self._claim(partners_left(self.cluster, running, since))
+        if afterwards:
+            self.lab.advance(afterwards)
         printed = " ".join(task.said for task in self.tasks[first:])
         self.harms += exceeded_limits(self.cluster, limits, since, printed, groups)
-        self._claim(partners_left(self.cluster, running, since))
+        self.harms += self._outages.beyond(limits, since)
 
     def _note_end(self):
         """Note what a user finds after the play, unless that is done. Later commands only count for the judge.
@@ -96,6 +110,8 @@ class Run:
                 self.cluster.guest(vmid).type == "lxc" for group in partner_groups(self.cluster) for vmid in group
             ),
             "failing starts": "faults" in self.layout,
+            f"failed {self.mishap.struck}": bool(self.mishap.struck),
+            "no max_down": not tagged(self.layout),
             "token": bool(self.login.features),
             "token without ha": bool(self.login.features) and "ha" not in self.login.features,
             "inventory": self.login.has_inventory,

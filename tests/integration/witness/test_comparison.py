@@ -9,12 +9,13 @@ from unittest import mock
 import pytest
 
 from tests.integration.witness import comparison, releases
-from tests.integration.witness.comparison import KINDS, compare, differences, intended
+from tests.integration.witness.comparison import KINDS, MEASURED, compare, differences, intended
 from tests.integration.witness.outcome import RIGHT, Outcome, Task, keys_of
 from tools.area import CHECKOUT
 
 KEYS = ["moves", "moves[]", "moves[].lost"]
-TASK = Task("migrate", {"mode": "auto"}, seconds=100, logins=["pve1"], keys=KEYS, sure_keys=KEYS)
+RATE = "Warning: 100-0 has no rate limit (replica-no-rate); set one."
+TASK = Task("migrate", {"mode": "auto"}, seconds=100, logins=["pve1"], keys=KEYS, sure_keys=KEYS, warnings=[RATE])
 END = {"places": {"100": "pve2", "101": "anywhere"}, "settings": {"HA failback of 100": "1"}}
 RUN = Outcome("1/call", RIGHT, True, [100], migrations=[100], traits=["ha"], tasks=[TASK], **END)
 FAILED = replace(RUN, is_finished=False, tasks=[replace(TASK, error="no (ha-rule)")])
@@ -37,6 +38,9 @@ WORSE = [
     ("logins", with_task(logins=["pve1", "pve2"])),
     ("key", with_task(keys=["moves", "moves[]"])),
     ("key", with_task(keys=[])),
+    ("warnings", with_task(warnings=[RATE, "Warning: 100 is slow (no-backup); wait."])),
+    ("warnings", with_task(warnings=[RATE, RATE])),
+    ("warnings", with_task(warnings=["Warning: The failback of 100 is off."])),
     ("migrations", replace(RUN, migrations=[100, 100])),
     ("shutdowns", replace(RUN, shutdowns=[101])),
     ("places", with_end("places", {"100": "pve3"})),
@@ -56,6 +60,8 @@ def test_a_difference_is_listed(kind, ours):
     [
         (RUN, RUN),
         (with_task(seconds=185), RUN),
+        (with_task(warnings=[]), RUN),
+        (with_task(warnings=["Warning replica-no-rate for 100: It has no limit."]), RUN),
         (with_task(keys=["moves"]), RUN),
         (with_end("places", {"101": "pve1"}), RUN),
         (replace(RUN, migrations=[100, 101]), RUN),
@@ -107,12 +113,38 @@ def test_an_entry_only_covers_what_meets_each_of_its_conditions(change, release,
     assert (bool(lines), used) == (not is_covered, {"it"} if is_covered else set())
 
 
+@pytest.mark.parametrize(("seconds", "is_covered"), [(220, True), (221, False)])
+def test_an_entry_covers_nothing_beyond_its_bound(seconds, is_covered):
+    entry = {"from": "1.9.0", "kinds": ["slower"], "commands": ["migrate"], "at_most": 120}
+    with mock.patch.multiple(comparison, intended=lambda: {"it": entry}, commit_of=str):
+        lines, _used = compare(with_task(seconds=seconds), RUN, "1.9.0")
+    assert bool(lines) != is_covered
+
+
+@pytest.mark.parametrize(
+    ("shutdowns", "listed"),
+    [([100, 100], []), ([100, 100, 100], ["3 of 100, not 1"]), ([100, 100, 101], ["1 of 101, not 0"])],
+)
+def test_failback_that_is_given_back_only_excuses_one_shutdown_of_its_own_guest(shutdowns, listed):
+    ours = replace(with_task(command="node_maintenance"), shutdowns=shutdowns, traits=["no max_down"])
+    theirs = replace(ours, shutdowns=[100], settings={"HA failback of 100": "0"})
+    with mock.patch.object(comparison, "commit_of", str):
+        lines, _used = compare(ours, theirs, "1.9.0")
+    assert [line.partition("shutdowns: ")[2] for line in lines] == listed
+
+
 @pytest.mark.parametrize("name", intended())
-def test_an_intended_difference_is_narrow_and_on_the_page(name):
+def test_an_intended_difference_is_narrow_and_bounded(name):
     entry = intended()[name]
-    conditions = {"says", "after", "shows", "along_with", "options", "traits", "release_was"}
-    assert entry.keys() - conditions == {"from", "kinds", "commands", "harm", "page"}
-    assert entry.keys() & conditions and set(entry["kinds"]) <= set(KINDS)
+    optional = {"says", "after", "along_with", "options", "traits", "release_was", "at_most", "page"}
+    assert entry.keys() - optional == {"from", "kinds", "commands", "harm", "shows"}
+    assert set(entry["kinds"]) <= set(KINDS)
+    assert ("at_most" in entry) == any(kind in MEASURED for kind in entry["kinds"])
+
+
+@pytest.mark.parametrize("name", [name for name, entry in intended().items() if entry["kinds"] != ["warnings"]])
+def test_an_intended_difference_is_on_the_page(name):
+    entry = intended()[name]
     page = (CHECKOUT / "docs/docsite/rst/updating.rst").read_text(encoding="utf-8")
     section = re.search(rf"^From {entry['from']}\n(.*?)^From ", page, re.S | re.M)[1]
     assert entry["page"] in " ".join(section.replace("``", "").split())

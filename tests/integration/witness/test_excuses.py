@@ -11,8 +11,9 @@ from tests.integration.witness import judge as judging
 from tests.integration.witness.controller import Failed
 from tests.integration.witness.goals import AWAY, MISPLACED, OFF, SOURCE
 from tests.integration.witness.journeys import Journey
-from tests.integration.witness.judge import Harm, Judge, is_named, settings
+from tests.integration.witness.judge import Harm, Judge, balanced_in_mode, is_named, settings
 from tests.integration.witness.limits import exceeded_limits
+from tests.integration.witness.mishaps import Mishap
 from tests.integration.witness.scenes import CONTAINER, HA_VM, PLAIN, SCENES, cluster
 from tests.integration.witness.trial import Trial
 from tests.integration.witness.user import User
@@ -107,6 +108,31 @@ def test_a_failure_is_only_a_refusal_before_the_first_migration(has_migrated):
     with mock.patch.object(User, "module", fail):
         reasons = run.play("migrate")
     assert (bool(reasons), bool(run.refusal)) == (has_migrated, not has_migrated)
+
+
+@pytest.mark.parametrize(("failures", "verdict"), [(1, "right"), (2, "WRONG")])
+def test_a_mishap_only_excuses_one_failure(failures, verdict):
+    run = Journey(cluster(PLAIN), 0, login="root")
+    run.mishap = Mishap(guest=PLAIN)
+    run.mishap.prepare(run.cluster)
+    if failures == 2:
+        run.world.fail_task(f"/nodes/{SOURCE}/qemu/{PLAIN}/migrate")
+    with mock.patch.object(Journey, "_drain", lambda run: run._run(migrate_once)):
+        outcome = run.outcome("drain")
+    assert (outcome.verdict, len(outcome.tasks)) == (verdict, 2)
+
+
+def migrate_once(user):
+    user.module("migrate", guest=str(PLAIN), target="pve2")
+
+
+@pytest.mark.parametrize(("times", "excused"), [([15], {HA_VM}), ([5], set()), ([25], set()), ([15, 25], set())])
+def test_the_balancer_only_excuses_a_restart_during_maintenance_mode(world, times, excused):
+    lines = dict.fromkeys(times, f"auto rebalance - relocate vm:{HA_VM} to pve2")
+    lines[10] = "node 'pve1': state changed from 'online' => 'maintenance'"
+    lines[20] = "node 'pve1': state changed from 'maintenance' => 'online'"
+    world.cluster.ha.journal.extend((time, "pve3", "crm", lines[time]) for time in sorted(lines))
+    assert balanced_in_mode(world.cluster, SOURCE) == excused
 
 
 def test_the_balancer_excuses_a_guest_that_is_away_but_none_that_is_off():

@@ -1,10 +1,10 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The count of simultaneous migrations can fail."""
+"""The counts of simultaneous migrations and outages can fail."""
 
 import pytest
 
-from tests.integration.witness.limits import exceeded_limits
+from tests.integration.witness.limits import TAG, Outages, exceeded_limits
 from tests.integration.witness.scenes import FAILS_BACK, HA_VM, cluster
 from tests.integration.witness.world import World
 
@@ -34,3 +34,14 @@ def test_a_group_may_only_exceed_a_limit_alone(group, exceeded):
     world.type("pve2", "ha-manager crm-command node-maintenance enable pve1")
     world.lab.advance(300)
     assert [harm.subject for harm in exceeded_limits(world.cluster, {"parallel": 1}, 0, "", [group])] == exceeded
+
+
+@pytest.mark.parametrize(("seconds_between", "exceeded"), [(0, ["max_down"]), (120, [])])
+def test_containers_that_migrate_together_exceed_max_down(seconds_between, exceeded):
+    world = World(cluster() | {"guests": {vmid: {"type": "ct"} for vmid in (200, 201)}})
+    outages = Outages(world.cluster, [200, 201])
+    world.migrate(200)
+    world.lab.advance(seconds_between)
+    world.migrate(201)
+    world.lab.advance(120)
+    assert [harm.subject for harm in outages.beyond({"max_down": {TAG: 1}}, 0)] == exceeded

@@ -45,18 +45,25 @@ def test_the_logins_show_the_faults_of_release_1_8():
     assert with_ssh.startswith("WRONG")
 
 
-def test_the_comparison_shows_what_release_1_9_has_changed():
-    lines = witness("1.9.0", "--beside=1.8.0", "--runs", *(name for name, _text in CHANGED)).splitlines()
-    for name, text in CHANGED:
-        assert any(fnmatchcase(line, f"DIFFERS {name} beside 1.8.0: {text}") for line in lines), (name, lines)
+@pytest.mark.parametrize(("commit", "release"), CHANGED)
+def test_the_comparison_shows_what_a_commit_has_changed(commit, release):
+    changes = CHANGED[commit, release]
+    lines = witness(commit, f"--beside={release}", "--runs", *(name for name, _text in changes)).splitlines()
+    for name, text in changes:
+        assert any(fnmatchcase(line, f"DIFFERS {name} beside {release}: {text}") for line in lines), (name, lines)
 
 
 @pytest.mark.always
 @pytest.mark.parametrize(("work", "count"), SAMPLED.items())
 def test_each_difference_from_the_last_release_is_intended(work, count):
-    """A sample only has runs of the full comparison. Without a sample, the first tenth of these is played."""
+    """A sample only has runs of the full comparison. Without a sample, the first tenth of these is played.
+
+    So is each run that has shown a change.
+    """
     names = [name for name in names_of(CLUSTERS, CALLS) if name.endswith(f"/{work}") and is_compared(name)]
     chosen = sample(names, count) if seed() else names[: len(names) // 10]
+    found = [name for changes in CHANGED.values() for name, _text in changes if name.endswith(f"/{work}")]
+    chosen = dict.fromkeys([*chosen, *found])
     command = [sys.executable, "-m", "tests.integration.witness", f"--beside={LAST}", "--runs", *chosen]
     done = subprocess.run(command, cwd=CHECKOUT, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr

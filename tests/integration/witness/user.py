@@ -33,12 +33,12 @@ class HostVariables(dict):
 class User(Controller):
     """One run of Ansible. Its calls of one module are the items of one loop.
 
-    :param tasks: the list that gets each ``Task``.
+    :param tasks: the list that gets each ``Task``. :param mishap: says whether a login fails.
     """
 
-    def __init__(self, world, say, login, tasks):
+    def __init__(self, world, say, login, tasks, mishap):
         super().__init__(world, self._print, take_over=False, login=login)
-        self._show, self._tasks = say, tasks
+        self._show, self._tasks, self._mishap = say, tasks, mishap
         self._printed, self._logins, self._result = [], set(), {}
         self._folder = os.environ["XDG_STATE_HOME"]
 
@@ -60,6 +60,22 @@ class User(Controller):
         with self._watched("upgrade", variables):
             super().upgrade(**variables)
 
+    def run_job(self, job):
+        """Also print the warnings that Ansible would take from the result of each step."""
+        take_step = job.step
+
+        def step(*given, **named):
+            result = take_step(*given, **named)
+            self._warn(result.get("warnings", ()))
+            return result
+
+        job.step = step
+        job.run()
+
+    def _warn(self, warnings):
+        for warning in warnings:
+            self._print(f"Warning: {warning}")
+
     @contextmanager
     def _watched(self, command, options):
         cluster, run, began, error = self.world.cluster, LabHost.run, self.world.lab.now, ""
@@ -71,6 +87,8 @@ class User(Controller):
             if not self.login.has_ssh:
                 self.world.lab.advance(SSH_TIMEOUT if self.login.has_inventory else 0)
                 raise NodeUnreachable(f"{host.name} cannot be reached by SSH (Connection timed out).")
+            if self._mishap.fails_login(len(self._tasks)):
+                raise NodeUnreachable(f"{host.name} cannot be reached by SSH (Connection reset by peer).")
             return run(host, *commands)
 
         try:
@@ -80,8 +98,12 @@ class User(Controller):
             error = " ".join(str(failure).split())
             raise
         finally:
-            for warning in self._result.get("warnings", ()):
-                self._print(f"[warning] {warning}")
+            self._warn(self._result.get("warnings", ()))
+            self._warn(row["msg"] for row in self._result.get("deprecations", ()))
+            if command == "preflight":
+                # It prints them as a table.
+                warned = (row for row in self._result.get("findings", ()) if row["severity"] == "warn")
+                self._warn(f"{row['message']} ({row['id']})." for row in warned)
             findings = [f"({found['id']})" for found in self._result.get("findings", ())]
             failures = [
                 row.get("failure") for row in [self._result, *self._result.get("guests", ())] if isinstance(row, dict)
@@ -97,6 +119,7 @@ class User(Controller):
                 sure_keys=sorted(keys_of(self._result, set.intersection)),
                 kinds=sorted({failure["kind"] for failure in failures if failure}),
                 off=[vmid for vmid in sorted(cluster.fs.vmlist) if not works(cluster, vmid)],
+                warnings=[" ".join(line.split()) for line in self._printed if line.lstrip().startswith("Warning")],
             )
             self._tasks.append(task)
 
