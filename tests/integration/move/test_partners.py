@@ -180,6 +180,24 @@ def test_a_group_is_judged_after_ha_has_repeated_a_partners_attempt(name, option
         assert [item.id for item in tasks(lab, "hamigrate")] == ["100"]
 
 
+@pytest.mark.parametrize("failback", [1, 0])
+@pytest.mark.parametrize("nodes", [2, 3])
+def test_a_requested_member_that_fails_once_follows_its_partner(nodes, failback):
+    guest = {"ha": {"failback": failback}}
+    lab = pairs(1, partner=guest | BIG, leader=guest, nodes=nodes, faults=failing(100, 1))
+    began = lab.now
+    assert succeeds(lab, "drain", node="pve1")["warnings"] == []
+    assert places(lab)[100] == places(lab)[200] != "pve1"
+    assert [item.id for item in tasks(lab, "qmigrate")].count("200") == 1 and lab.now - began < 170
+
+
+def test_a_group_of_which_no_member_arrives_takes_the_next_target_at_once():
+    lab = pairs(1, partner={}, faults=[{"task": "qmigrate", "effect": {"fail": "no route"}, "count": 2}])
+    began = lab.now
+    succeeds(lab, "migrate", guest=["100", "200"], target=["pve2", "pve3"])
+    assert places(lab) == {100: "pve3", 200: "pve3"} and lab.now - began < 170
+
+
 @pytest.mark.parametrize("how", ["disarmed", "just ignored"])
 def test_a_guest_that_ha_does_not_take_along_stays(how):
     lab = pairs(1, node_defaults={"release": 9.2})

@@ -35,7 +35,6 @@ def causes_of_refusals(work, traits):
     yield "(ha-rebalance)"
     if work == "migrate":
         yield from ("(ha-preferred-node)", "(ha-rule)", "(ha-partner-stuck)", "(passthrough", "(replica-missing)")
-        yield "only migrates together with"
     if work == "drain":
         yield "is excluded, but"
     if "token without ha" in traits:

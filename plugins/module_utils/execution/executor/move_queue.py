@@ -109,7 +109,8 @@ class MoveQueue:
         These are the planned ones, then any with room if the node must be emptied.
         """
         move = entry.move
-        wanted = [move.target, *move.others]
+        # A request for any other node would take the partners along once more.
+        wanted = dict.fromkeys([*self.partner_groups.nodes_of_arrived(entry), move.target, *move.others])
         left = [name for name in wanted if name not in entry.failed]
         if not left and self.state.node:
             left = [name for name in self.view.targets_by_free_memory(move.source) if name not in entry.failed]

@@ -269,7 +269,8 @@ class StepMoves:
         elif error is not None:
             self.partner_groups.note_failure(entry)
             if self.partner_groups.await_repetition(entry, follower, error):
-                self._news.append({**entry.common_row_fields(), "state": "missed", "msg": cause(error.message)})
+                why = cause(error.message)
+                self.report.say(f"  {entry.move.label}  did not succeed, and is tried again with its partners: {why}")
             elif self._was_overtaken(entry, follower.moving, error):
                 self._overtaken[entry.move.id] += 1
                 self.state.change(entry, stage=WAITING, handle=None, asked=False)
@@ -277,9 +278,7 @@ class StepMoves:
             elif self.queue.second_attempts.grant(entry, error):
                 self._queue_second_attempt(entry, error)
             else:
-                self.queue.second_attempts.note_in_error(entry, error)
-                self.casualties.note_failure(entry, error)
-                self._handle_failure(entry, error)
+                self._count_failure(entry, error)
         else:
             row = outcome.success_values(follower)
             if follower.went_live:
@@ -291,6 +290,12 @@ class StepMoves:
                 row |= {"along": entry.move.leader, "adopted": False}
             self._durations.append(row["duration_s"])
             self._record_arrival(entry, {**row, "state": "moved", "ran": follower.moving.ran})
+
+    def _count_failure(self, entry: DrainMove, error: MobilityError) -> None:
+        """Handle a migration that has failed, and is not repeated on the same target."""
+        self.queue.second_attempts.note_in_error(entry, error)
+        self.casualties.note_failure(entry, error)
+        self._handle_failure(entry, error)
 
     def _was_overtaken(self, entry: DrainMove, moving: MoveHandle, error: MobilityError) -> bool:
         """Return whether a move has only failed because other work took the guest first, and is tried again."""
@@ -455,7 +460,7 @@ class StepMoves:
             self._poll_unexpected_partner(entry)
 
     def _poll_unexpected_partner(self, entry: DrainMove) -> None:
-        """Decide on a partner that no request of this run takes along at present."""
+        """Decide on a member of a group that no request of this run takes along at present."""
         guest = self.view.guest(entry.move.guest)
         first_failure = self.partner_groups.first_failures.get(entry.move.id)
         if guest is None or (guest.node != entry.move.source and shows_no_move(guest)):
@@ -463,13 +468,18 @@ class StepMoves:
                 # HA has repeated a restart migration, and starts the guest a round later.
                 return self._queue_if_overdue(entry)
             target = guest.node if guest is not None else entry.move.target
-            row = {"state": "moved", "target": target, "ha": True, "along": entry.move.leader}
+            row: dict[str, Any] = {"state": "moved", "target": target, "ha": True}
+            if entry.move.leader:
+                row["along"] = entry.move.leader
             return self._found_elsewhere(entry, guest, row)
         if self.partner_groups.is_led(entry):
             return None
+        if first_failure and not entry.move.leader and not self.partner_groups.nodes_of_arrived(entry):
+            # No member has arrived, so nothing draws the group to that target.
+            return self._count_failure(entry, first_failure)
         if shows_no_move(guest) and (failed := self.partner_groups.failed_partner(entry)):
             entry.error = entry.error or first_failure
-            why = f"{guest.label} only migrates together with {failed.move.label}, which has not."
+            why = f"{guest.label} only migrates together with {failed.move.label}, which has not: {failed.row['msg']}"
             return self._give_up(entry, first_failure.message if first_failure else why)
         return self._queue_if_overdue(entry)
 

@@ -8,10 +8,13 @@ slot, and has only arrived when it is in the state that it had.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 
-from ...api.errors import MobilityError, TaskFailed
+from ...api import read
+from ...api.errors import ApiError, MobilityError, TaskFailed
+from ...common.ignoring import ignoring
 from ...model.cluster.resources import Guest
 from ...model.moves.move import Mode
 from ...planning.placement.progress import AS_PARTNER, DONE, FAILED, MAINTENANCE, MOVING, WAITING, DrainMove
@@ -43,7 +46,7 @@ class _Expected:
 class PartnerGroups:
     """The partner groups of one run.
 
-    :ivar first_failures: the error of each partner's first attempt that HA is left to repeat, by move ID.
+    :ivar first_failures: the error of each member's first attempt that is to be repeated, by move ID.
     """
 
     state: RunState
@@ -109,20 +112,33 @@ class PartnerGroups:
             self._failed_at[entry.move.id] = self.view.session.clock.monotonic()
 
     def await_repetition(self, entry: DrainMove, follower: MoveFollower, error: MobilityError) -> bool:
-        """Return whether HA repeats a failed migration to keep its group together, and wait for that if so.
+        """Return whether a failed migration gets a second attempt to keep its group together, and wait for that if so.
 
-        Only a partner's first failure is waited out, and only if the guest is unharmed on its source.
+        Only a member's first failure is waited out, and only if the guest is unharmed on its source.
         """
         moving, setback = follower.moving, error.setback
-        if not (entry.move.leader and moving.ha and moving.adopted) or entry.move.id in self.first_failures:
+        if not moving.ha or entry.move.id in self.first_failures:
             return False
         if not isinstance(error, TaskFailed) or not setback.retry or setback.halted or setback.leftovers:
             return False
         # HA also takes a guest back that has arrived, and does not start.
         if setback.node != moving.source or follower.verdict.taken_to:
             return False
+        if not moving.adopted and moving.restarts_vm:
+            # The run has shut the group down, and has started it again on its source.
+            return False
+        if not entry.move.leader and not any(partner.open or partner.arrived for partner in self.partners(entry)):
+            return False
         self.first_failures[entry.move.id] = error
         self.state.change(entry, stage=AS_PARTNER, handle=None)
+        if not self._has_failback(entry):
+            # HA then leaves the guest where it is, so there is nothing to wait for.
+            self._alone_since[entry.move.id] = -math.inf
+        return True
+
+    def _has_failback(self, entry: DrainMove) -> bool:
+        with ignoring(ApiError):
+            return any(item.failback for item in read.ha_resources(self.view.session) if item.vmid == entry.move.guest)
         return True
 
     def take_started(self) -> Iterator[tuple[DrainMove, MoveHandle]]:
@@ -147,7 +163,12 @@ class PartnerGroups:
 
     def is_led(self, entry: DrainMove) -> bool:
         """Return whether another member has yet to migrate, and so will take this partner along."""
-        return any(member.open and member.stage != AS_PARTNER for member in self.partners(entry))
+        open_moves = (member for member in self.partners(entry) if member.open)
+        return any(member.stage != AS_PARTNER or member.move.id in self._expected for member in open_moves)
+
+    def nodes_of_arrived(self, entry: DrainMove) -> list[str]:
+        """Return the nodes to which the partners of this member have migrated."""
+        return [partner.target for partner in self.partners(entry) if partner.arrived]
 
     def failed_partner(self, entry: DrainMove) -> DrainMove | None:
         return next((member for member in self.partners(entry) if member.stage == FAILED), None)

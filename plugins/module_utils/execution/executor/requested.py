@@ -91,7 +91,7 @@ class RequestedMoves(StepMoves):
     :ivar fails_at_once: whether the call names one guest. Its first failure is then the answer.
     :ivar lacks_estimates: whether no plan has estimated the moves, because the guest is only read in its turn.
     :ivar ran: the guests that ran before their move, at first by the list of guests.
-    :ivar unnamed: the partners that the call does not name. Their migration is never requested.
+    :ivar unnamed: the partners that the call does not name. ``migrate`` never requests their migration.
     :ivar read_apart: see :class:`MoveGate`.
     :ivar follows: whether the moves are followed to their end.
     :ivar note: the note of the guests that ran before the first move.
@@ -194,7 +194,7 @@ class RequestedMoves(StepMoves):
         entry.decided = outcome.initial_result(decision)
         if moving is None:
             return self._found_elsewhere(entry, guest, {"state": "there", "node": guest.node, "target": guest.node})
-        if decision.start and guest.vmid in self.unnamed:
+        if decision.start and not self._may_request(entry):
             return self._leave_behind(entry, guest)
         if moving.ran:
             self.ran.add(guest.vmid)
@@ -220,6 +220,12 @@ class RequestedMoves(StepMoves):
             guests = (self.view.guest(item.move.guest) for item in self.state.entries.values())
             self.note = note_running_guests(self.session, filter(None, guests))
         return super()._start(entry, decision)
+
+    def _may_request(self, entry: DrainMove) -> bool:
+        """Return whether the call may itself ask for a migration. Larger work repeats what HA has tried for it."""
+        if entry.move.guest not in self.unnamed:
+            return True
+        return entry.started and not self.request.stands_alone
 
     def _leave_behind(self, entry: DrainMove, guest: Guest) -> None:
         """End the wait for a partner that the task does not name, and that HA has not brought to the others."""
