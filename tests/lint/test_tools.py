@@ -134,6 +134,7 @@ def test_steps_beside_each_other_are_each_told_with_what_they_said(
     monkeypatch.setattr(check, "_tidy", lambda: None)
     # The step that this test is part of holds the lock.
     monkeypatch.setattr(check, "locked", lambda name: contextlib.nullcontext())
+    monkeypatch.setattr(check, "REPORTS", tmp_path / "reports")
     meeting = tmp_path / "meeting"
     os.mkfifo(meeting)
     steps = [
@@ -145,6 +146,7 @@ def test_steps_beside_each_other_are_each_told_with_what_they_said(
     assert sorted(check._run_beside(steps)) == [("one", True), ("three", True), ("two", False)]
     said = capsys.readouterr().out
     assert "from one\n\nok: one" in said and "from two\n\nFAILED: two" in said and "nothing to do here" in said
+    assert len((tmp_path / "reports/steps.tsv").read_text().splitlines()) == 3
     monkeypatch.setenv("CI", "true")
     assert check._run_beside(steps[2:]) == [("three", False)]
 

@@ -4,6 +4,8 @@
 
 import json
 
+import pytest
+
 from tests.helpers.by_token import succeeds
 from tests.helpers.client import Lab
 from tests.helpers.harness import play, running_lab
@@ -41,6 +43,19 @@ def test_disks_only_move_with_consent_to_the_shutdowns(tmp_path):
         assert (done.code, shutdowns()) == (0, ["105", "200"]), done.text
         assert {row["storage"] for row in lab.api("/storage")} == {"tank", "old"}
         assert lab.api("/nodes/pve1/lxc/200/config")["mp0"].startswith("tank:")
+
+
+@pytest.mark.main_path
+def test_without_repair_the_role_only_reports(tmp_path):
+    file = tmp_path / "fix.yml"
+    file.write_text(json.dumps([{"hosts": "localhost", "gather_facts": False, "roles": ["pve.mobility.zfs_storage"]}]))
+    variables = {"zfs_storage_standard": {"tank": {"pool": "tank", "sparse": True}}}
+    with running_lab({"nodes": ["pve1", "pve2"], "storages": {"tank": ZFS | {"pool": "tank", "sparse": False}}}) as lab:
+        reported = play(file, lab, variables=variables | {"zfs_storage_repair": False})
+        assert "sparse" in reported.text and "changed=0" in reported.text, reported.text
+        assert not lab.api("/storage/tank").get("sparse")
+        assert play(file, lab, variables=variables).code == 0
+        assert lab.api("/storage/tank")["sparse"] == 1
 
 
 def test_the_documented_features_are_enough_for_a_replicated_guest_with_snapshots():

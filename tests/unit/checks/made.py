@@ -34,6 +34,13 @@ CEPH = Storage("ceph", "rbd", DISKS, shared=True, where="vms", server="10.0.0.9"
 NFS = Storage("nfs", "nfs", DISKS | {"iso", "snippets"}, shared=True, where="/export", server="10.0.0.5")
 STORAGES = (LOCAL, TANK, CEPH, NFS)
 VM_DISK = {"scsi0": "ceph:vm-104-disk-0,size=32G"}
+TWO_OF_EACH = {
+    **VM_DISK,
+    "scsi1": "ceph:vm-104-disk-1,size=32G",
+    "net0": "virtio=BC:24:11:00:00:01,bridge=vmbr0",
+    "net1": "virtio=BC:24:11:00:00:03,bridge=vmbr0",
+}
+"""A VM with two disks and two network cards, for checks that must look beyond the first."""
 CT_DISK = {"rootfs": "ceph:vm-200-disk-0,size=8G"}
 
 
