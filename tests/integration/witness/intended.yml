@@ -15,7 +15,7 @@
 end of maintenance mode gives failback back:
   from: 1.9.0
   harm: Guests stay away from their preferred node, and their failback stays off.
-  page: gives back what the drain of that node has borrowed
+  page: turns on the failback that a drain has turned off
   kinds: [settings]
   commands: [node_maintenance]
   traits: [no max_down]
@@ -24,7 +24,7 @@ end of maintenance mode gives failback back:
 a guest goes home once with its failback:
   from: 1.9.0
   harm: The same.
-  page: gives back what the drain of that node has borrowed
+  page: turns on the failback that a drain has turned off
   kinds: [places, migrations, shutdowns]
   commands: [node_maintenance]
   traits: [no max_down]
@@ -35,7 +35,7 @@ a guest goes home once with its failback:
 the way home is checked before failback is given back:
   from: 1.9.0
   harm: HA migrates a guest to a node that cannot run it.
-  page: checks their way home first
+  page: It checks them first, also by SSH
   kinds: [logins]
   commands: [node_maintenance]
   after: has turned off the failback
@@ -45,7 +45,7 @@ the way home is checked before failback is given back:
 the balancer stays off with a failback:
   from: 1.9.0
   harm: The balancer takes the guest home unchecked, and reboots a VM that is kept with a container.
-  page: keeps failback and the balancer off
+  page: The balancer is paused until they are back
   kinds: [settings]
   commands: [node_maintenance]
   says: HA must not migrate .* back to|stay away until state=returned
