@@ -6,13 +6,16 @@ from unittest import mock
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.execution.drain import way_out
+from ansible_collections.pve.mobility.plugins.module_utils.execution.drain import drain, way_out
+from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.request import DrainRequest, ModeOptions
+from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from tests.helpers.by_token import succeeds
 from tests.helpers.ha_rules import places, prefers, tasks, together
-from tests.helpers.inprocess import Killed
+from tests.helpers.inprocess import Killed, LabSession
+from tests.helpers.inprocess import together as at_once
 from tests.helpers.recovery_case import kill, recover
 from tests.helpers.wire import scratch
-from tests.integration.drain.role_case import BALANCED, CONTAINER, drained, is_balanced, role, start
+from tests.integration.drain.role_case import BALANCED, CONTAINER, drained, is_balanced, role, start, without_storage
 
 pytestmark = pytest.mark.main_path
 PAIR = {100: {"memory": "8G"}, 200: CONTAINER | {"memory": "8G"}}
@@ -117,3 +120,70 @@ def test_a_vm_that_ha_relocates_is_reported_as_restarted():
         lab.advance(1)
     (row,) = (row for row in role(lab, "drained")["moves"] if row["vmid"] == 100)
     assert row["mode"] == "restart" and row["downtime_ms"] > 1000
+
+
+def containers_that_prefer_the_node():
+    guests = dict.fromkeys((200, 201), CONTAINER | {"memory": "8G", "tags": ["dns"]})
+    return start(guests | BALLAST, {"home": prefers("ct:200,ct:201")}, datacenter=BALANCED)
+
+
+@pytest.mark.parametrize("state", ["returned", "abandoned"])
+def test_it_stays_paused_while_it_would_take_guests_to_where_they_cannot_start(state):
+    lab = containers_that_prefer_the_node()
+    role(lab, "drained", pinned="auto", require_empty=True)
+    with without_storage("nas"):
+        succeeds(lab, "node_maintenance", node="pve1", state="inactive")
+        lab.advance(200)
+        result = role(lab, state)
+        lab.advance(900)
+    assert not is_balanced(lab) and "it could migrate 200 ct200 back" in " ".join(result["warnings"])
+    assert len(tasks(lab, "vzshutdown")) == 2
+
+
+def test_a_failed_return_with_borrowed_failback_keeps_it_paused():
+    lab = containers_that_prefer_the_node()
+    role(lab, "drained", pinned="auto", require_empty=True, max_down={"dns": 1})
+    assert role(lab, "returned", max_down={"dns": 1}, timeout="35s")["failed"]
+    assert not is_balanced(lab)
+    lab.advance(300)
+    assert not role(lab, "returned", max_down={"dns": 1}).get("failed") and is_balanced(lab)
+
+
+def drain_with_mode(lab, node):
+    request = DrainRequest(node, mode=ModeOptions(wanted=True))
+    return way_out.leave_service(LabSession(lab), request, SILENT, check=False)
+
+
+def four_nodes():
+    guests = {100: {}, 130: {"node": "pve2", "ha": False, "disk": "tank:200G"}}
+    guests[101] = {"node": "pve2"}
+    nodes = ["pve1", "pve2", "pve3", "pve4"]
+    return start(guests, {"nodes": prefers("vm:100,vm:101", ",".join(nodes))}, datacenter=BALANCED, nodes=nodes)
+
+
+@pytest.mark.parametrize("switches", [False, True])
+def test_only_a_running_drain_that_will_switch_the_mode_prolongs_the_pause(switches):
+    lab = four_nodes()
+
+    def slow():
+        if switches:
+            return drain_with_mode(lab, "pve2")
+        return drain.run(LabSession(lab), DrainRequest("pve2"))
+
+    def quick():
+        drain_with_mode(lab, "pve1")
+        return is_balanced(lab)
+
+    was_on, _result = at_once(lab, quick, slow, apart=5)
+    assert was_on is not switches
+    assert is_balanced(lab)
+
+
+def test_a_return_beside_a_drain_that_keeps_the_pause_owes_nothing():
+    guests = {100: {}, 101: {}, 102: {"node": "pve2"}}
+    lab = start(guests, {"home": prefers("vm:100,vm:101")}, datacenter=BALANCED, nodes=["pve1", "pve2", "pve3", "pve4"])
+    role(lab, "drained", pinned="auto", require_empty=True, exclude=["101"], targets=["pve3"])
+    role(lab, "drained", node="pve2", maintenance=True, targets=["pve3", "pve4"])
+    assert role(lab, "returned", node="pve2")["changed"]
+    assert [work["subject"] for work in succeeds(lab, "status_info")["work"]] == ["pve1"]
+    assert not is_balanced(lab)

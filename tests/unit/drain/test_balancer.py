@@ -21,7 +21,7 @@ CONTAINER = Guest(200, "lxc", "pve2", hastate="started")
 
 
 @pytest.mark.parametrize(
-    ("is_switching", "is_in_mode", "awaits_return", "vm_at_risk", "because"),
+    ("is_switching", "is_in_mode", "awaits_return", "guest_at_risk", "because"),
     [
         (True, False, False, "", "a task"),
         (True, True, True, "100 web", "a task"),
@@ -33,8 +33,8 @@ CONTAINER = Guest(200, "lxc", "pve2", hastate="started")
         (False, False, False, "", None),
     ],
 )
-def test_the_first_row_that_applies_wins(is_switching, is_in_mode, awaits_return, vm_at_risk, because):
-    reason = reason_to_pause(DrainStatus("pve1", is_switching, is_in_mode, awaits_return, vm_at_risk))
+def test_the_first_row_that_applies_wins(is_switching, is_in_mode, awaits_return, guest_at_risk, because):
+    reason = reason_to_pause(DrainStatus("pve1", is_switching, is_in_mode, awaits_return, guest_at_risk))
     if because is None:
         assert reason is None
     else:

@@ -11,9 +11,9 @@ from dataclasses import replace
 from ...api.errors import ApiError, MobilityError, TransientError
 from ...common.ignoring import ignoring
 from ...model.cluster.resources import Guest
-from ...model.records.record import BALANCER_OFF, WorkRecord
+from ...model.records.record import BALANCER_OFF, FAILBACK_OFF, WorkRecord
 from ...planning.loans.balancer import DrainStatus, reason_to_pause, status_of_drain
-from ...planning.loans.loan import Loan, loans_of_kind
+from ...planning.loans.loan import AUTO_REBALANCE, Loan, loans_of_kind
 from ...planning.loans.surroundings import Surroundings
 from ...planning.placement.plan import Move
 from ...work.owner import NotOwner
@@ -36,6 +36,9 @@ def needs_pause(request: DrainRequest, moves: Iterable[Move], guests: Iterable[G
 def pause_balancer(work: DrainRecord, report: Report, until: str, *, check: bool = False) -> bool:
     """Turn the balancer off, and return whether that is a change. If it cannot be done, that is only a warning."""
     lender = Lender(work.records, None if check else work.require_lease, report)
+    if not check and any(loans_of_kind(other, BALANCER_OFF) for other in _other_records(work)):
+        # The other drain may end first. It leaves the balancer off if this record has the pause too.
+        lender.record([Loan(BALANCER_OFF, AUTO_REBALANCE)])
     is_changed = pause_auto_rebalance(lender, tolerated=(ApiError,))
     if is_changed:
         report.say(f"  HA's balancer {'will be' if check else 'is'} paused until {until}")
@@ -43,12 +46,19 @@ def pause_balancer(work: DrainRecord, report: Report, until: str, *, check: bool
 
 
 def resume_balancer(
-    work: DrainRecord, report: Report, *, check: bool = False, is_in_mode: bool | None = None, gives_up: bool = False
+    work: DrainRecord,
+    report: Report,
+    *,
+    check: bool = False,
+    is_in_mode: bool | None = None,
+    awaits_return: bool | None = None,
+    unfit_guest: str = "",
 ) -> Returns:
     """End the pauses that no drain needs once this task is over, also one that another drain has left for this one.
 
     :param is_in_mode: whether the task leaves the node in maintenance mode, which HA may not show yet; None to ask HA.
-    :param gives_up: whether the drain is abandoned, so that no return follows.
+    :param awaits_return: whether borrowed failback waits for a return; None to ask the record.
+    :param unfit_guest: the label of a guest that stays away, and cannot start on the node.
     """
     own = loans_of_kind(work.record, BALANCER_OFF)
     others = [] if check else pausing_for_others(work)
@@ -59,12 +69,18 @@ def resume_balancer(
     drain = status_of_drain(work.record, now, is_running=False)
     if is_in_mode is not None:
         drain = replace(drain, is_in_mode=is_in_mode)
-    if gives_up:
-        drain = replace(drain, awaits_return=False)
+    if awaits_return is not None:
+        drain = replace(drain, awaits_return=awaits_return)
+    if unfit_guest:
+        drain = replace(drain, guest_at_risk=unfit_guest)
+    lender = Lender(work.records, None if check else work.require_lease, report)
     reasons = map(reason_to_pause, [drain, *_other_drains(work, now)])
     if reason := next(filter(None, reasons), None):
+        if others and not reason_to_pause(drain):
+            # Another record has the pause too, and this drain no longer needs it.
+            lender.forget(own)
         return Returns(owed=[replace(kept, objection=reason) for kept in still_owed(work.records, own)])
-    returns = _end_pause(Lender(work.records, None if check else work.require_lease, report), own)
+    returns = _end_pause(lender, own)
     for other in others:
         returns.given += _end_pause_of(other, work, report)
     return returns
@@ -80,15 +96,20 @@ def resuming_after_failure(work: DrainRecord, report: Report) -> Iterator[None]:
     except MobilityError:
         if work.lease is not None and not work.borrowed:
             with ignoring(MobilityError):
-                resume_balancer(work, report)
+                # A return that has failed is still to be made.
+                resume_balancer(work, report, awaits_return=bool(loans_of_kind(work.record, FAILBACK_OFF)))
         raise
 
 
 def pausing_for_others(work: DrainRecord) -> list[WorkRecord]:
     """Return the other drains that have paused the balancer, and have no running task that would resume it."""
-    records = work.session.retry(work.records.all)
-    others = (other for other in records if other.kind == KIND and other.subject != work.subject)
+    others = _other_records(work)
     return [other for other in others if loans_of_kind(other, BALANCER_OFF) and not work.records.is_running(other)]
+
+
+def _other_records(work: DrainRecord) -> list[WorkRecord]:
+    records = work.session.retry(work.records.all)
+    return [other for other in records if other.kind == KIND and other.subject != work.subject]
 
 
 def _other_drains(work: DrainRecord, now: Surroundings) -> Iterator[DrainStatus]:

@@ -95,11 +95,20 @@ def _return(way: WayBack, undo: Callable[[WayBack], dict[str, Any]]) -> dict[str
         result = _after_maintenance(way, undo)
     if way.switch_due:
         return result
-    returns = resume_balancer(way.work, way.report, check=way.check)
+    returns = resume_balancer(way.work, way.report, check=way.check, unfit_guest=_unfit_guest(way))
     result["changed"] |= bool(returns.given)
     if not way.check:
         result["warnings"] += returns.sentences(with_commands=False)
     return result
+
+
+def _unfit_guest(way: WayBack) -> str:
+    """Return the label of a guest that stays away, and that the paused balancer would take to where it cannot start."""
+    work = way.work
+    if not loans_of_kind(work.record, BALANCER_OFF):
+        return ""
+    away = [guest for guest, _home in _guests_away(work.record, read_resources(work.session))]
+    return way.first_unfit([guest for guest in away if guest.managed])
 
 
 def _after_maintenance(
@@ -278,7 +287,7 @@ def _abandon(way: WayBack) -> dict[str, Any]:
     returns = leave_to_ha(work, report, check=check, kept=kept)
     if not check:
         await_failback(work, returns)
-    returns.add(resume_balancer(work, report, check=check, gives_up=True))
+    returns.add(resume_balancer(work, report, check=check, awaits_return=False, unfit_guest=_unfit_guest(way)))
     warnings += [*dict.fromkeys(kept.values()), *returns.sentences()]
     seen = read_resources(session)
     if record.problem:

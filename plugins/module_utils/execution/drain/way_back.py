@@ -209,6 +209,19 @@ class WayBack:
         policy = self.request.policy.with_debts(work.record.homes, work.record.changes)
         return objections_to_returns(state, work.subject, guests, policy)
 
+    def first_unfit(self, guests: Sequence[Guest]) -> str:
+        """Return the label of one of the guests that HA's balancer may send to the node, where it cannot start."""
+        if not guests:
+            return ""
+        session, node = self.work.session, self.work.subject
+        state = self._read_state(guests)
+        exempt = session.retry(partial(read.exempt_from_balancer, session))
+        vmids = {guest.vmid for guest in guests}
+        for guest in guests_of_balancer(state, node, exempt):
+            if guest.vmid in vmids and first_fault(state, node, [guest], self.request.policy.judge.accept):
+                return guest.label
+        return ""
+
     def _require_fit_for_balancer(self, state: ClusterState) -> None:
         """Keep the node in maintenance mode unless the balancer can use it safely.
 

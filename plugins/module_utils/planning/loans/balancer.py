@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from ...model.cluster.resources import Guest
 from ...model.ha.manager import MAY_START
-from ...model.records.record import EMPTIED, FAILBACK_OFF, RecordFlag, WorkRecord
+from ...model.records.record import BALANCER_OFF, EMPTIED, FAILBACK_OFF, RecordFlag, WorkRecord
 from .kinds import Objection
 from .loan import loans_of_kind
 from .surroundings import Surroundings
@@ -20,14 +20,15 @@ class DrainStatus:
 
     :ivar is_switching: whether a task runs that will turn maintenance mode on, or that ends it for a return.
     :ivar awaits_return: whether the drain has borrowed failback, and waits for its first return.
-    :ivar vm_at_risk: the label of a VM that is kept with a container, and stays away without its failback.
+    :ivar guest_at_risk: the label of a guest that stays away, and that the balancer would harm: a VM without its
+        failback that is kept with a container, or a guest that cannot start on the node.
     """
 
     node: str
     is_switching: bool = False
     is_in_mode: bool = False
     awaits_return: bool = False
-    vm_at_risk: str = ""
+    guest_at_risk: str = ""
 
 
 def reason_to_pause(drain: DrainStatus) -> Objection | None:
@@ -38,13 +39,13 @@ def reason_to_pause(drain: DrainStatus) -> Objection | None:
         return None
     if drain.awaits_return:
         return Objection(f"it could migrate guests back to {drain.node} without any check", "they are back")
-    if drain.vm_at_risk:
-        return Objection(f"it could migrate {drain.vm_at_risk} back without any check", "that guest is back")
+    if drain.guest_at_risk:
+        return Objection(f"it could migrate {drain.guest_at_risk} back without any check", "that guest is back")
     return None
 
 
 def status_of_drain(record: WorkRecord, now: Surroundings, *, is_running: bool) -> DrainStatus:
-    """Return the status of a recorded drain. Its record does not say what a running task is going to switch."""
+    """Return the status of a recorded drain. A task that is going to switch the mode has the pause in its record."""
     node, homes = record.subject, record.homes
     borrowed = {loan.subject for loan in loans_of_kind(record, FAILBACK_OFF)}
     is_out_of_service = bool(record.cordoned) or RecordFlag(EMPTIED, node) in record.flags
@@ -52,10 +53,10 @@ def status_of_drain(record: WorkRecord, now: Surroundings, *, is_running: bool) 
     at_risk = [vm.label for vm in away if borrowed & now.partner_group(vm.sid)]
     return DrainStatus(
         node,
-        is_switching=is_running,
+        is_switching=is_running and bool(loans_of_kind(record, BALANCER_OFF)),
         is_in_mode=node in now.ha_nodes and now.ha_nodes[node].requested,
         awaits_return=bool(borrowed) and is_out_of_service,
-        vm_at_risk=next(iter(at_risk), ""),
+        guest_at_risk=next(iter(at_risk), ""),
     )
 
 
