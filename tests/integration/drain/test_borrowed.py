@@ -120,6 +120,13 @@ def test_node_maintenance_leaves_guests_with_a_budget_or_a_proof_to_the_return(l
     assert_as_before(lab)
 
 
+def test_node_maintenance_ignores_a_budget_that_none_of_the_guests_belongs_to():
+    lab = drained({100: {}, 130: {"node": "pve2", "ha": False, "tags": ["dns"]}}, options={"max_down": {"dns": 1}})
+    assert end_mode(lab)["warnings"] == []
+    lab.advance(300)
+    assert places(lab)[100] == "pve1" and without_failback(lab) == []
+
+
 @pytest.mark.parametrize(
     ("limit", "is_named"), [({"parallel": 1}, True), ({"max_pause": "1s"}, True), ({"parallel": 2}, False)], ids=str
 )

@@ -173,7 +173,8 @@ class DrainStep:
         entries = (entry for entry in self.state.entries.values() if entry.open and entry.move.steered)
         if sids := {entry.guest.sid for entry in entries} - self._steered:
             loans = failback_loans(self.session, sids)
-            limits = [] if self.work.borrowed else limit_flags(self.request.policy, loans)
+            guests = self.view.cached_state().guests
+            limits = [] if self.work.borrowed else limit_flags(self.request.policy, loans, guests)
             borrow_failback(self.lender, loans, limits)
             self._steered |= sids
             self.view.expire()

@@ -285,7 +285,7 @@ class WayBack:
             debts = debts_for_departures(work.records, lease.record, homes, state.config)
             lease.save(away=merge_recorded_guests(lease.record.away, debts))
             lender = Lender(work.records, work.require_lease, self.report)
-            borrow_failback(lender, loans, limit_flags(self.request.policy, loans))
+            borrow_failback(lender, loans, limit_flags(self.request.policy, loans, state.guests))
         return held
 
     def _switch_off(

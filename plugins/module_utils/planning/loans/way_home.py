@@ -11,6 +11,7 @@ from ...common.quantity import format_short_list
 from ...model.cluster.resources import Guest
 from ...model.ha.ha_config import fails_back
 from ...model.records.record import FAILBACK_OFF, RETURN_LIMIT, RecordFlag, WorkRecord
+from ..placement.budgets import budgets_of
 from ..placement.ha_limits import limits_below
 from ..placement.policy import Policy
 from .loan import Loan
@@ -19,12 +20,14 @@ from .surroundings import Surroundings
 _AGAINST_DOWNTIME = ("max_down", "proof")
 
 
-def limit_flags(policy: Policy, loans: Sequence[Loan]) -> list[RecordFlag]:
+def limit_flags(policy: Policy, loans: Sequence[Loan], guests: Sequence[Guest]) -> list[RecordFlag]:
     """Return a flag for each option that HA could break if it brought the guests of these loans back by itself."""
     names = limits_below(policy.limits, from_one_node=len(loans), in_all=len(loans))
     if any(loan.subject.startswith("vm:") for loan in loans):
         names += policy.judge.live_options
-    if policy.max_down:
+    sids = {loan.subject for loan in loans}
+    borrowed = [guest for guest in guests if guest.sid in sids]
+    if any(budget.members for budget in budgets_of(borrowed, policy.max_down)):
         names.append("max_down")
     terms = policy.judge.terms
     if terms.proof or any(has_proof for _tag, has_proof in terms.proof_by_tag):
