@@ -31,8 +31,8 @@ _VARIABLES = {
 
 
 @functools.cache
-def _place() -> dict[str, Any]:
-    """What all tasks on this machine share."""
+def load_ansible() -> dict[str, Any]:
+    """Let Ansible find the collection, and return what all tasks on this machine share."""
     imported = {name: module for name, module in sys.modules.items() if name.startswith("ansible_collections")}
     for name, module in imported.items():
         if getattr(module, "__file__", None) is None:
@@ -59,7 +59,7 @@ def run_task(
     name: str, arguments: Mapping[str, Any], *, check: bool = False, variables: Mapping[str, Any] | None = None
 ) -> dict[str, Any]:
     """Return the result of a module, which prints no progress. What Ansible would print as a traceback is raised."""
-    place = _place()
+    place = load_ansible()
     task = Task.load({f"pve.mobility.{name}": {}, "no_log": True, "check_mode": check}, block=Block(play=Play()))
     task.args = dict(arguments)
     # Ansible finds it out while it evaluates templates.
