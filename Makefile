@@ -36,6 +36,7 @@ help:  ## list the targets
 	@echo "make lint      run the linters, types and house rules"
 	@echo "make unit      run the tests of make test"
 	@echo "make lint-ansible | integration | real | zfs | sanity | molecule | package   run a part of make test-rest"
+	@echo "make molecule SCENARIOS='site zfs_storage'   run some scenarios"
 	@echo "make picture   record the picture of the README from the demo (5 minutes)"
 	@echo "make format    format the code and fix what ruff can fix"
 	@echo "make pins      update the exact versions in requirements/"
