@@ -7,7 +7,7 @@ from __future__ import annotations
 from tests.helpers.lab_host import LabHost
 from tests.helpers.upgrade_job import operator_state
 from tests.integration.upgrade import steps
-from tests.integration.upgrade.steps import assert_finished, job, refuse
+from tests.integration.upgrade.steps import VM, assert_finished, back_up, job, refuse
 
 start = steps.start
 
@@ -43,3 +43,21 @@ def test_a_guest_that_was_started_after_the_plan_is_moved(start):
     running.confirm = lambda _question: (lab.post("/nodes/pve1/qemu/101/status/start"), lab.advance(60))
     running.succeed()
     assert 101 in operator_state(lab)["running"]
+
+
+def test_no_reboot_if_another_node_fails_while_it_waits_for_a_backup(start):
+    lab = start(guests={101: VM | {"running": False}}, ceph=None)
+    nodes = lab.cluster.nodes
+
+    def lose_pve2():
+        yield lab.engine.sleep(300)
+        lab.cluster.power_off(nodes["pve2"])
+
+    def start_backup(step, _node):
+        if step == "restart":
+            back_up(lab, 101)
+            lab.engine.spawn(lose_pve2())
+
+    failed = job(lab, nodes=["pve1"], before_step=start_backup).run()
+    assert (nodes["pve1"].shutting_down, nodes["pve1"].daemon_starts) == (False, 1)
+    assert "would lose its quorum" in failed.error

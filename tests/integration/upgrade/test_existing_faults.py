@@ -237,3 +237,9 @@ def test_replication_that_failed_during_the_restart_runs_again_at_once(start):
 
     (node,) = job(lab, nodes=["pve1"], after=fail).succeed().report["nodes"]
     assert node["times"]["checks"] < 150, "by itself, it waits for 15 minutes"
+
+
+def test_a_vm_above_max_pause_on_the_second_node_is_refused_before_the_first(start):
+    lab = start(guests={110: VM | {"node": "pve2", "migrate_downtime": 90}}, ceph=None)
+    assert "pause-above-limit" in job(lab, policy={"max_pause": "1s"}).run().error
+    assert (lab.gateway.log.writes, outdated(lab)) == (0, ["pve1", "pve2"])

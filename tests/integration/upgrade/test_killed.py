@@ -139,3 +139,20 @@ def test_while_guests_move_home(start, earlier):
     for lab in interrupted(make_lab, "complete" if earlier else "plan", homing="end"):
         job(lab, homing="end", take_over=True).succeed()
         assert places(lab) == {100: "pve1"}
+
+
+def test_noout_is_cleared_although_the_job_was_killed_as_soon_as_it_was_set(start):
+    armed = []
+
+    def kill():
+        if armed and lab.cluster.file["ceph"].get("osd_flags"):
+            raise Killed
+
+    lab = start(kill, guests=ONE)
+    before = operator_state(lab)
+    armed.append(True)
+    with pytest.raises(Killed):
+        job(lab, nodes=["pve1"]).run()
+    armed.clear()
+    job(lab, take_over=True).succeed()
+    assert (operator_state(lab), records(lab)) == (before, {})

@@ -8,6 +8,7 @@ from functools import partial
 
 import pytest
 
+from tests.helpers.by_token import succeeds
 from tests.helpers.upgrade_job import operator_state, outdated
 from tests.integration.upgrade import steps
 from tests.integration.upgrade.steps import CLUSTER, job
@@ -69,3 +70,12 @@ def test_no_node_is_restarted_under_a_guest_that_the_account_may_not_see(start, 
     process, restarted = lab.cluster.nodes["pve1"].running[120], []
     assert "running on it: 120" in job(lab, **({"restart": restarted.append} if own_tasks else {})).run().error
     assert (lab.cluster.nodes["pve1"].running[120], restarted) == (process, [])
+
+
+def test_no_start_is_owed_to_a_guest_that_was_accepted_as_off(start):
+    lab = start(guests={120: CLUSTER["guests"][120]}, ceph=None)
+    lab.cluster.faults.add({"match": {"method": "POST", "path": "/120/status/start$"}, "effect": {"status": 500}})
+    paused = job(lab, accept_checks=["guests"], max_nodes=1).succeed()
+    (upgrade,) = succeeds(lab, "status_info")["work"]
+    assert upgrade["stopped"] == []
+    assert paused.text.count("120 gpu did not start again") == 1
