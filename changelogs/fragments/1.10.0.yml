@@ -17,7 +17,7 @@ minor_changes:
   - migrate, move_disk, drain - warn before the first write if the work may outlast ``timeout``, and name the ``bwlimit`` that sets its rate.
   - move_disk - warn if a disk moves onto ZFS and the guest's replicas lack it. With ``delete``, print the command that deletes an earlier source.
   - node_maintenance - ``state=inactive`` turns on what the node's drain has turned off in HA. After a drain with ``max_down`` or
-    ``proof``, the guests wait for ``state=returned``.
+    ``proof``, the guests wait for ``state=returned``. End a drain that 1.9.0 began in that way too.
   - replication_job, replication_policy, apply - warn of the risks to HA that new or removed jobs create.
   - roles - warn of a variable that has no effect, such as ``rolling_upgrade_proof``.
   - zfs_storage, migration_network - work beside a node that is off, unless the change concerns that node.
