@@ -615,6 +615,63 @@ releases:
       name: export
       namespace: ''
     release_date: '2026-12-26'
+  1.10.0:
+    changes:
+      bugfixes:
+      - drain - a VM that HA has relocated is reported as restarted, with its downtime.
+      - drain - fails within minutes if its node fails. Its result, its failures and
+        ``status`` name the HA settings that are still changed.
+      - drain_storage, migrate, move_disk - estimates use the limits of the task,
+        the storages and the datacenter as Proxmox VE does.
+      - migrate, preflight - predict HA's failback for all partners of a guest. A
+        small migration no longer logs in to read the link speed.
+      - preflight - with ``mode=offline``, only warn that the guest still runs.
+      - recover_node, cluster_options, migration_network - fix failures on Proxmox
+        VE 8.4.
+      - replication_job - only wait for other first copies if their measured data
+        may fill the pool. ``timeout`` covers all waits, and its error names the job's
+        ``rate``.
+      - roles - a refusal has ``failure.plan`` and ``failure.diff`` again. ``--start-at-task``
+        in the middle of a role fails instead of skipping it.
+      - rolling_upgrade - the plan names the partner for which a VM stays. An SSH
+        error for a node without a host names ``rolling_upgrade_hosts``.
+      - rolling_upgrade, drain_node - a hook runs on the node that it is for. ``after_drain``
+        and the report also work with ``max_fail_percentage``.
+      deprecated_features:
+      - "rolling_upgrade - a play for one node, or a condition ``inventory_hostname
+        == \u2026`` for the first node, will no longer upgrade the whole cluster in
+        version 2.0.0. Use ``run_once`` or ``rolling_upgrade_nodes``."
+      minor_changes:
+      - docs - ``docs/examples/site`` is a team's repository that can run every night.
+      - migrate - the result lists in ``partners`` the guests that HA takes along.
+        They count against ``parallel`` and ``max_down``.
+      - migrate, move_disk, drain - warn before the first write if the work may outlast
+        ``timeout``, and name the ``bwlimit`` that sets its rate.
+      - move_disk - warn if a disk moves onto ZFS and the guest's replicas lack it.
+        With ``delete``, print the command that deletes an earlier source.
+      - node_maintenance - ``state=inactive`` turns on what the node's drain has turned
+        off in HA. After a drain with ``max_down`` or ``proof``, the guests wait for
+        ``state=returned``. End a drain that 1.9.0 began in that way too.
+      - replication_job, replication_policy, apply - warn of the risks to HA that
+        new or removed jobs create.
+      - roles - warn of a variable that has no effect, such as ``rolling_upgrade_proof``.
+      - zfs_storage, migration_network - work beside a node that is off, unless the
+        change concerns that node.
+      release_summary: "This release fixes these faults of 1.9.0, which could stop
+        guests:\n\n- HA's balancer could reboot a VM that a rule keeps with a container,
+        during a drain with maintenance mode or its return.\n  Both now pause the
+        balancer.\n- The role ``rolling_upgrade`` could reboot nodes that the play
+        had left out: by a condition, by a loop, or with ``serial`` and one\n  node
+        in ``hosts``. So could the printed command for homing, which now asks first.\n-
+        A task could succeed while a container was off that HA had taken along. If
+        no container could start, a drain shut all of them down.\n- After a guest
+        had failed to start, ``move_disk``, ``apply`` and later ``migrate`` tasks
+        went on to shut down others.\n- ``migrate`` sent guests to a drained node
+        in silence. It now warns (``node-drained``), and prefers any other target.\n-
+        ``move_disk`` and the audit could advise deleting the only volume of a guest.\n"
+    fragments:
+    - 1.10.0.yml
+    release_date: '2027-01-04'
   1.2.0:
     changes:
       bugfixes:
