@@ -6,7 +6,7 @@ from unittest import mock
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.execution.drain import drain, way_out
+from ansible_collections.pve.mobility.plugins.module_utils.execution.drain import drain, restore, way_out
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.request import DrainRequest, ModeOptions
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from tests.helpers.by_token import succeeds
@@ -135,9 +135,29 @@ def test_it_stays_paused_while_it_would_take_guests_to_where_they_cannot_start(s
         succeeds(lab, "node_maintenance", node="pve1", state="inactive")
         lab.advance(200)
         result = role(lab, state)
+        succeeds(lab, "node_maintenance", node="pve1", state="inactive")
+        role(lab, "drained", node="pve3", maintenance=False, exclude=["121", "123", "200", "201"])
         lab.advance(900)
     assert not is_balanced(lab) and "it could migrate 200 ct200 back" in " ".join(result["warnings"])
     assert len(tasks(lab, "vzshutdown")) == 2
+
+
+@pytest.mark.parametrize("path", ["/nodes/pve1/storage$", "/cluster/ha/resources$"])
+def test_a_guest_that_cannot_be_checked_keeps_it_paused(path):
+    lab = containers_that_prefer_the_node()
+    role(lab, "drained", pinned="auto", require_empty=True)
+    undo = restore._after_maintenance
+
+    def undo_and_fail_reads(*arguments):
+        result = undo(*arguments)
+        lab.cluster.faults.add({"match": {"method": "GET", "path": path}, "effect": {"status": 500}, "count": 99})
+        return result
+
+    with mock.patch.object(restore, "_after_maintenance", undo_and_fail_reads):
+        result = role(lab, "returned", exclude=["200"])
+    assert not is_balanced(lab) and "balancer" in str(result)
+    lab.cluster.faults.clear()
+    assert not role(lab, "returned").get("failed") and is_balanced(lab)
 
 
 def test_a_failed_return_with_borrowed_failback_keeps_it_paused():

@@ -11,7 +11,7 @@ from dataclasses import replace
 from ...api.errors import ApiError, MobilityError, TransientError
 from ...common.ignoring import ignoring
 from ...model.cluster.resources import Guest
-from ...model.records.record import BALANCER_OFF, FAILBACK_OFF, WorkRecord
+from ...model.records.record import BALANCER_OFF, WorkRecord
 from ...planning.loans.balancer import DrainStatus, reason_to_pause, status_of_drain
 from ...planning.loans.loan import AUTO_REBALANCE, Loan, loans_of_kind
 from ...planning.loans.surroundings import Surroundings
@@ -51,13 +51,13 @@ def resume_balancer(
     *,
     check: bool = False,
     is_in_mode: bool | None = None,
-    awaits_return: bool | None = None,
+    has_returned: bool = False,
     unfit_guest: str = "",
 ) -> Returns:
     """End the pauses that no drain needs once this task is over, also one that another drain has left for this one.
 
     :param is_in_mode: whether the task leaves the node in maintenance mode, which HA may not show yet; None to ask HA.
-    :param awaits_return: whether borrowed failback waits for a return; None to ask the record.
+    :param has_returned: whether this task has made the drain's return, or has given it up.
     :param unfit_guest: the label of a guest that stays away, and cannot start on the node.
     """
     own = loans_of_kind(work.record, BALANCER_OFF)
@@ -69,8 +69,8 @@ def resume_balancer(
     drain = status_of_drain(work.record, now, is_running=False)
     if is_in_mode is not None:
         drain = replace(drain, is_in_mode=is_in_mode)
-    if awaits_return is not None:
-        drain = replace(drain, awaits_return=awaits_return)
+    if has_returned:
+        drain = replace(drain, awaits_return=False)
     if unfit_guest:
         drain = replace(drain, guest_at_risk=unfit_guest)
     lender = Lender(work.records, None if check else work.require_lease, report)
@@ -96,8 +96,7 @@ def resuming_after_failure(work: DrainRecord, report: Report) -> Iterator[None]:
     except MobilityError:
         if work.lease is not None and not work.borrowed:
             with ignoring(MobilityError):
-                # A return that has failed is still to be made.
-                resume_balancer(work, report, awaits_return=bool(loans_of_kind(work.record, FAILBACK_OFF)))
+                resume_balancer(work, report)
         raise
 
 

@@ -9,7 +9,15 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from ...api.errors import Blocked, Conflict, MobilityError, NotImplementedByRelease, PermissionDenied, TaskFailed
+from ...api.errors import (
+    ApiError,
+    Blocked,
+    Conflict,
+    MobilityError,
+    NotImplementedByRelease,
+    PermissionDenied,
+    TaskFailed,
+)
 from ...api.session import Session
 from ...common.quantity import format_short_list
 from ...model.cluster.resources import Guest, Resources
@@ -95,7 +103,9 @@ def _return(way: WayBack, undo: Callable[[WayBack], dict[str, Any]]) -> dict[str
         result = _after_maintenance(way, undo)
     if way.switch_due:
         return result
-    returns = resume_balancer(way.work, way.report, check=way.check, unfit_guest=_unfit_guest(way))
+    has_returned = not way.work.record.cordoned
+    unfit = _unfit_guest(way)
+    returns = resume_balancer(way.work, way.report, check=way.check, has_returned=has_returned, unfit_guest=unfit)
     result["changed"] |= bool(returns.given)
     if not way.check:
         result["warnings"] += returns.sentences(with_commands=False)
@@ -107,8 +117,11 @@ def _unfit_guest(way: WayBack) -> str:
     work = way.work
     if not loans_of_kind(work.record, BALANCER_OFF):
         return ""
-    away = [guest for guest, _home in _guests_away(work.record, read_resources(work.session))]
-    return way.first_unfit([guest for guest in away if guest.managed])
+    away = [guest for guest, _home in _guests_away(work.record, read_resources(work.session)) if guest.managed]
+    try:
+        return way.first_unfit(away)
+    except ApiError:
+        return away[0].label
 
 
 def _after_maintenance(
@@ -287,7 +300,7 @@ def _abandon(way: WayBack) -> dict[str, Any]:
     returns = leave_to_ha(work, report, check=check, kept=kept)
     if not check:
         await_failback(work, returns)
-    returns.add(resume_balancer(work, report, check=check, awaits_return=False, unfit_guest=_unfit_guest(way)))
+    returns.add(resume_balancer(work, report, check=check, has_returned=True, unfit_guest=_unfit_guest(way)))
     warnings += [*dict.fromkeys(kept.values()), *returns.sentences()]
     seen = read_resources(session)
     if record.problem:

@@ -210,15 +210,19 @@ class WayBack:
         return objections_to_returns(state, work.subject, guests, policy)
 
     def first_unfit(self, guests: Sequence[Guest]) -> str:
-        """Return the label of one of the guests that HA's balancer may send to the node, where it cannot start."""
+        """Return the label of one of the guests that HA's balancer may send to the node, and that may fail there."""
         if not guests:
             return ""
         session, node = self.work.session, self.work.subject
         state = self._read_state(guests)
         exempt = session.retry(partial(read.exempt_from_balancer, session))
         vmids = {guest.vmid for guest in guests}
+        is_online = any(item.name == node and item.online for item in state.nodes)
+        is_unread = is_online and state.unread("storages", node) is not None
         for guest in guests_of_balancer(state, node, exempt):
-            if guest.vmid in vmids and first_fault(state, node, [guest], self.request.policy.judge.accept):
+            if guest.vmid not in vmids:
+                continue
+            if is_unread or first_fault(state, node, [guest], self.request.policy.judge.accept):
                 return guest.label
         return ""
 
