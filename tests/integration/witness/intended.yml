@@ -160,3 +160,35 @@ no shutdown while a guest is off:
   traits: [failing starts]
   says: is not shut down while .* is off
   shows: 'is not shut down while|is on pve\d, not pve\d, off|^(rootfs|unused disks) of'
+
+a partner group fails as a whole:
+  from: 1.9.0
+  harm: The request for a partner takes along a guest whose migration was refused.
+  page: If one member is refused, all stay
+  kinds: [places, settings]
+  commands: [migrate]
+  traits: [partners]
+  says: only migrates together with
+  shows: '^\d+ is on pve1, not|^job of \d+-\d+ is'
+
+a member that is tried again is checked again:
+  from: 1.9.0
+  harm: A second attempt relies on checks from before the failure.
+  page: A member that is tried again is checked again
+  kinds: [logins]
+  commands: [migrate, drain, return, recover_node]
+  traits: [partners]
+  after: is tried again with its partners
+  shows: 'logs in to'
+  at_most: 3
+
+a failed partner group is left to the next run:
+  from: 1.9.0
+  harm: A drain shuts down again a guest that it has given up.
+  kinds: [warnings]
+  commands: [drain]
+  traits: [partners]
+  after: 'is tried again with its partners.*did not migrate either'
+  # The next run prints the warnings of its plan.
+  shows: "prints 1 more of '(replica-full-copy|ha-no-replica|no-backup)'"
+  at_most: 1
