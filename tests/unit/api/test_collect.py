@@ -63,6 +63,8 @@ def read(monkeypatch: pytest.MonkeyPatch) -> Callable[..., Any]:
 
     def run(world: World, *parts: str, **more: Any) -> Any:
         class Fake:
+            host_of = host_for_estimates = None
+
             typed_names = new_rows = volume_users = ()
 
             def __init__(self, connection: Connection) -> None:
