@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from tests.helpers.sampling import OUTSIDE_THE_CORE, left_out
+from tests.helpers.sampling import OUTSIDE_THE_CORE, left_out, quick
 from tools import sample as sampling
 from tools.sample import sample
 
@@ -74,3 +74,16 @@ def test_a_feature_outside_the_core_has_a_smaller_sample(monkeypatch):
     dropped = left_out([*core, *outside])
     assert (len(dropped), dropped.intersection(core)) == (14, set())
     assert [path for path in OUTSIDE_THE_CORE if not (sampling.CHECKOUT / path).exists()] == []
+
+
+def test_make_test_runs_the_tests_of_the_upgrade_that_start_no_server():
+    chosen = [Item("tests/unit/test_a.py::test_one"), Item("tests/integration/upgrade/test_b.py::test_one")]
+    with_server = Item("tests/integration/upgrade/test_b.py::test_playbook")
+    with_server.function = lambda lab: lab.play()
+    others = [
+        with_server,
+        Item("tests/unit/compat/test_c.py::test_one"),
+        Item("tests/integration/upgrade/test_b.py::test_slow", "long"),
+        Item("tests/integration/drift/test_d.py::test_one"),
+    ]
+    assert quick([*chosen, *others]) == chosen
