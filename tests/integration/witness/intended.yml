@@ -192,3 +192,13 @@ a failed partner group is left to the next run:
   # The next run prints the warnings of its plan.
   shows: "prints 1 more of '(replica-full-copy|ha-no-replica|no-backup)'"
   at_most: 1
+
+a job names its risks to HA:
+  from: 1.9.0
+  harm: HA starts a guest where it has no replica, or a replica is never used.
+  kinds: [warnings]
+  commands: [replication_job]
+  traits: [ha]
+  shows: "more of '(ha-no-replica|replica-unused)'"
+  # It is printed, and is in the result.
+  at_most: 2
