@@ -339,6 +339,6 @@ def test_a_vm_that_stays_for_its_partner_has_that_as_its_reason():
     defaults = {"node": "pve1", "ha": True}
     lab = Lab.from_dict(nodes | {"guest_defaults": defaults, "guests": guests, "ha": {"rules": {"pair": rule}}})
     lab.advance(240)
-    lines = upgrade(lab, homing="end").text.splitlines()
-    reasons = {line.split()[0]: line.partition("shutdown: ")[2] for line in lines if "shutdown: " in line}
-    assert reasons["100"] == f"its partner 200 cache stays, because {reasons['200']}"
+    text = " ".join(upgrade(lab, homing="end").text.split())
+    assert "shutdown: its partner 200 cache stays, because restart migrations would cause a downtime" in text
+    assert text.count("its partner") == 1

@@ -174,7 +174,7 @@ a partner group fails as a whole:
 a member that is tried again is checked again:
   from: 1.9.0
   harm: A second attempt relies on checks from before the failure.
-  page: A member that is tried again is checked again
+  page: follows the others, after new checks
   kinds: [logins]
   commands: [migrate, drain, return, recover_node]
   traits: [partners]
@@ -188,7 +188,7 @@ a failed partner group is left to the next run:
   kinds: [warnings]
   commands: [drain]
   traits: [partners]
-  after: 'is tried again with its partners.*did not migrate either'
+  after: is tried again with its partners
   # The next run prints the warnings of its plan.
   shows: "prints 1 more of '(replica-full-copy|ha-no-replica|no-backup)'"
   at_most: 1
@@ -202,3 +202,13 @@ a job names its risks to HA:
   shows: "more of '(ha-no-replica|replica-unused)'"
   # It is printed, and is in the result.
   at_most: 2
+
+a member that fails once follows its partners:
+  from: 1.9.0
+  harm: A drain sends it to another node than its partners.
+  page: A member that fails once follows the others
+  kinds: [places]
+  commands: [drain, node_maintenance]
+  traits: [partners]
+  after: is tried again with its partners
+  shows: '^\d+ is on pve[2-9], not pve[2-9]$'
