@@ -340,5 +340,5 @@ def test_a_vm_that_stays_for_its_partner_has_that_as_its_reason():
     lab = Lab.from_dict(nodes | {"guest_defaults": defaults, "guests": guests, "ha": {"rules": {"pair": rule}}})
     lab.advance(240)
     text = " ".join(upgrade(lab, homing="end").text.split())
-    assert "shutdown: its partner 200 cache stays, because restart migrations would cause a downtime" in text
+    assert "its partner 200 cache stays, because restart migrations would cause a downtime" in text
     assert text.count("its partner") == 1

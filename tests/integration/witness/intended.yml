@@ -212,3 +212,14 @@ a member that fails once follows its partners:
   traits: [partners]
   after: is tried again with its partners
   shows: '^\d+ is on pve[2-9], not pve[2-9]$'
+
+max_down keeps no guest away that lacks its tag:
+  from: 1.9.0
+  harm: Guests stay away from their preferred node, and their failback stays off.
+  page: turns on the failback that a drain has turned off
+  kinds: [settings, places, migrations, warnings]
+  commands: [node_maintenance]
+  # The guests of max_down are 220 and 221.
+  shows: '^HA failback of 1\d\d is 1, not 0|^\d+ of 1\d\d, not|^1\d\d is on pve1, not|HA brings the guests back to pve1'
+  at_most: 1
+  along_with: 'HA failback of 1\d\d is 1, not 0'
