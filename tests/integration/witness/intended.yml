@@ -164,34 +164,34 @@ no shutdown while a guest is off:
 a partner group fails as a whole:
   from: 1.9.0
   harm: The request for a partner takes along a guest whose migration was refused.
-  page: If one member is refused, all stay
+  page: If one member is refused or given up, all stay
   kinds: [places, settings]
   commands: [migrate]
   traits: [partners]
   says: only migrates together with
   shows: '^\d+ is on pve1, not|^job of \d+-\d+ is'
 
-a member that is tried again is checked again:
+the link of a partner's node is read:
   from: 1.9.0
-  harm: A second attempt relies on checks from before the failure.
-  page: follows the others, after new checks
+  harm: The estimate of a group ignores the slow link of a partner.
+  page: Partners count against
   kinds: [logins]
-  commands: [migrate, drain, return, recover_node]
+  commands: [recover_node]
   traits: [partners]
-  after: is tried again with its partners
-  shows: 'logs in to'
-  at_most: 3
+  shows: '^recover_node logs in'
+  at_most: 1
 
 a failed partner group is left to the next run:
   from: 1.9.0
   harm: A drain shuts down again a guest that it has given up.
-  kinds: [warnings]
+  page: If one member is refused or given up, all stay
+  kinds: [warnings, logins]
   commands: [drain]
   traits: [partners]
   after: is tried again with its partners
-  # The next run prints the warnings of its plan.
-  shows: "prints 1 more of '(replica-full-copy|ha-no-replica|no-backup)'"
-  at_most: 1
+  # The next run logs in to three nodes, and prints the warnings of its plan.
+  shows: "^drain logs in|prints 1 more of '(replica-full-copy|ha-no-replica|no-backup)'"
+  at_most: 3
 
 a job names its risks to HA:
   from: 1.9.0
