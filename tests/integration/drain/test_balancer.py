@@ -17,7 +17,6 @@ from tests.helpers.recovery_case import kill, recover
 from tests.helpers.wire import scratch
 from tests.integration.drain.role_case import BALANCED, CONTAINER, drained, is_balanced, role, start, without_storage
 
-pytestmark = pytest.mark.main_path
 PAIR = {100: {"memory": "8G"}, 200: CONTAINER | {"memory": "8G"}}
 BALLAST = {vmid: {"node": f"pve{2 + vmid % 2}", "ha": False, "memory": "8G"} for vmid in range(120, 124)}
 SLOW_COPY = {130: {"ha": False, "disk": "tank:200G", "memory": "1G"}}

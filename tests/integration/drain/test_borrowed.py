@@ -26,7 +26,6 @@ from tests.integration.drain.role_case import (
     without_storage,
 )
 
-pytestmark = pytest.mark.main_path
 AUTO = {"pinned": "auto", "require_empty": True}
 
 

@@ -53,7 +53,7 @@ def at_once(lab, tasks=None):
 @pytest.mark.parametrize(
     ("limits", "most"),
     [
-        pytest.param({"parallel": 2}, 2, marks=pytest.mark.main_path),
+        ({"parallel": 2}, 2),
         ({"parallel": 1}, 2),
         ({"parallel_cluster": 3}, 2),
         ({}, 4),
@@ -79,7 +79,6 @@ def test_a_slow_partner_keeps_its_place(tmp_path, partner, later):
     assert tasks[102].starttime >= int(tasks[101].endtime)
 
 
-@pytest.mark.main_path
 def test_partners_that_come_back_during_the_drain_leave_again(tmp_path):
     lab = start({100: {}, 101: {}, 102: PLAIN | {"memory": "200G", "memory_used": "180G"}}, "vm:100,vm:101")
     sent_back = []

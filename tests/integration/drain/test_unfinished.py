@@ -48,7 +48,6 @@ def advice(lab):
     return dict(re.findall(r"-e (\w+)=(\w+)", problem["remedy"]))
 
 
-@pytest.mark.main_path
 def test_an_interrupted_drain_stops_the_next_node_until_it_is_finished_as_advised():
     lab = start()
     interrupt(lab, pinned="stop")

@@ -39,7 +39,7 @@ def _own_folder():
         yield
 
 
-@pytest.mark.parametrize("state", [pytest.param("returned", marks=pytest.mark.main_path), "restored", "abandoned"])
+@pytest.mark.parametrize("state", ["returned", "restored", "abandoned"])
 def test_partners_with_one_replica_migrate_live_and_come_back(state):
     lab = drained({100: {}, 101: ONE_REPLICA}, PARTNERS)
     assert places(lab) == {100: "pve3", 101: "pve3"} and without_failback(lab) == [100, 101]
@@ -56,7 +56,6 @@ def test_only_a_strict_rule_keeps_a_vm_from_its_only_replica(strict, away):
     assert_as_before(lab)
 
 
-@pytest.mark.main_path
 def test_guests_with_a_preferred_node_take_turns_and_the_mode_keeps_their_node_empty():
     lab = start({100: {}, 101: {}, 102: {}}, datacenter=BALANCED)
     result = role(lab, "drained", pinned="auto", require_empty=True, parallel=1)
@@ -67,7 +66,6 @@ def test_guests_with_a_preferred_node_take_turns_and_the_mode_keeps_their_node_e
     assert not role(lab, "drained", pinned="auto", require_empty=True)["changed"]
 
 
-@pytest.mark.main_path
 def test_busy_vms_take_turns_although_their_logs_promise_an_early_end():
     busy = {"memory": "16G", "memory_used": "14G", "dirty_rate": "500M", "working_set": "12G"}
     lab = drained({100: busy, 101: busy, 102: busy}, options={"parallel": 1}, ha={"master": "pve3"})
@@ -338,7 +336,6 @@ def test_a_return_on_request_takes_a_partner_along_that_was_stopped_meanwhile(dr
     assert without_failback(lab) == [] and succeeds(lab, "status_info")["work"] == []
 
 
-@pytest.mark.main_path
 def test_a_guest_that_ha_brings_back_must_pass_its_health_check():
     def fails_at_home(_proofs, _session, guests, **_options):
         return [guest for guest in guests if places(lab)[guest.vmid] == "pve1"]

@@ -118,7 +118,6 @@ NEEDS_CONSENT = [
 @pytest.mark.parametrize(
     ("word", "guests", "wanted", "happened"), [pytest.param(*row[1:], id=f"{row[0]}:{row[1]}") for row in NEEDS_CONSENT]
 )
-@pytest.mark.main_path
 def test_the_step_waits_for_its_consent(word, guests, wanted, happened):
     lab = cluster(guests, FAST)
     result, _wrote = applied(lab, wanted, [other for other in EVERYTHING if other != word])

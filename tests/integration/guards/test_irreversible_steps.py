@@ -447,6 +447,5 @@ def test_only_the_proof_prevents_the_harm(harm, stays, monkeypatch, tmp_path, re
     assert harm(Proof(stays, monkeypatch, tmp_path)) is (not stays)
 
 
-@pytest.mark.main_path
 def test_each_step_has_a_case():
     assert {item.id.partition(":")[0] for item in CASES} == set(STEPS)

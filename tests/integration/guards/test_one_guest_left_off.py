@@ -10,7 +10,6 @@ from tests.helpers.ha_rules import places
 from tests.helpers.upgrade_job import Job
 from tests.helpers.wire import connected, scratch
 
-pytestmark = pytest.mark.main_path
 VMIDS = [200, 201, 202, 203]
 NO_START = {"fail": "unsupported debian version"}
 POOL = {"type": "zfspool", "content": "images,rootdir", "size": "1T"}

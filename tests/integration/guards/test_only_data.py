@@ -9,7 +9,6 @@ from tests.helpers.client import Lab
 from tests.helpers.ha_rules import tasks
 from tests.helpers.wire import scratch
 
-pytestmark = pytest.mark.main_path
 POOL = {"type": "zfspool", "content": "images,rootdir", "size": "4T"}
 MOVE = {"guest": "200", "disk": "all", "storage": "tank"}
 

@@ -10,8 +10,6 @@ from tests.helpers.client import Lab
 from tests.helpers.ha_rules import places
 from tests.helpers.wire import scratch
 
-pytestmark = pytest.mark.main_path
-
 
 @pytest.fixture
 def lab():

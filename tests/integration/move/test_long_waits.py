@@ -18,7 +18,6 @@ from tests.helpers.upgrade_job import Job
 from tests.helpers.wire import ACCESS, connected, scratch
 from tests.helpers.worker import run_task
 
-pytestmark = pytest.mark.main_path
 POOL = {"type": "zfspool", "content": "images,rootdir", "size": "1T"}
 CALLS = {
     "one guest": ("migrate", {"guest": "200", "target": "pve2"}),

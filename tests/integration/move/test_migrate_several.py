@@ -7,8 +7,6 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-import pytest
-
 from ansible_collections.pve.mobility.plugins.module_utils.execution.executor.batch import migrate_all, migrate_one
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.attach import attach
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import MoveRequest
@@ -19,8 +17,6 @@ from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.progress imp
 from tests.helpers.client import Lab
 from tests.helpers.drain_case import moves, session, start, where
 from tests.helpers.inprocess import reading
-
-pytestmark = pytest.mark.main_path
 
 GUESTS = ["web", "102", "app1", "dns"]
 

@@ -12,8 +12,6 @@ from tests.helpers.inprocess import together
 from tests.helpers.wire import ACCESS, connected, scratch
 from tests.helpers.worker import run_task
 
-pytestmark = pytest.mark.main_path
-
 SPELLINGS = pytest.mark.parametrize("guests", ["101", "101-102", "101,103"])
 LARGE = {"memory": "24G", "memory_used": "24G", "disk": "shared:8G"}
 REPLICATED = {"disk": "local-zfs:4G", "replicate": {"pve3": {"last_sync": "2h", "schedule": "23:00"}}}

@@ -17,7 +17,6 @@ from tests.helpers.ha_rules import places, tasks, together
 from tests.helpers.wire import scratch
 from tests.integration.witness.limits import most_at_once
 
-pytestmark = pytest.mark.main_path
 BIG = {"memory": "32G", "memory_used": "30G", "dirty_rate": "1M"}
 NO_START = [{"task": "vzstart", "effect": {"fail": "startup for container failed"}}]
 TOKEN = {"features": ["everyday"]}

@@ -16,7 +16,6 @@ from tests.helpers.wire import ACCESS, connected, scratch
 from tests.helpers.worker import run_task
 from tests.integration.options.table import CLUSTER, TABLE, USUAL, Row
 
-pytestmark = pytest.mark.main_path
 ROWS = [(module, option) for module, rows in TABLE.items() for option, row in rows.items() if isinstance(row, Row)]
 
 

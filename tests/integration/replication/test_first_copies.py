@@ -76,7 +76,6 @@ def test_a_loop_on_a_pool_with_room_neither_waits_nor_warns(stage):
     assert lab.now - began < 60 and [text for text in warnings if "needed" in text] == []
 
 
-@pytest.mark.main_path
 @pytest.mark.parametrize("login", [{}, {"shells": False}], ids=str)
 @pytest.mark.parametrize("guest", [{}, {"type": "ct"}], ids=str)
 def test_the_size_of_a_thin_disk_with_snapshots_warns_and_makes_nobody_wait(stage, guest, login):
@@ -100,7 +99,6 @@ def test_a_loop_of_guests_with_snapshots_fills_no_pool_in_silence(stage, guest, 
     assert last.get("failed") or "(replica-space)" in " ".join(last["warnings"])
 
 
-@pytest.mark.main_path
 def test_the_wait_for_another_copy_counts_against_the_timeout(stage):
     lab = stage("200G")
     replicate(lab, 100, rate="1")

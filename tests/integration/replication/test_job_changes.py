@@ -22,8 +22,6 @@ from tests.helpers.client import Lab
 from tests.helpers.inprocess import LabSession
 from tests.integration.replication.replicas import GUESTS, control, declare, home_from, jobs, migrate, start, synced
 
-pytestmark = pytest.mark.main_path
-
 
 @pytest.fixture
 def lab() -> Lab:

@@ -23,8 +23,6 @@ from tests.helpers.client import Lab
 from tests.helpers.inprocess import LabSession
 from tests.integration.replication.replicas import GUESTS, STORAGES, control, declare, fault, jobs, start, synced
 
-pytestmark = pytest.mark.main_path
-
 USERS = {
     "users": {"auto@pve": {"password": "x"}, "weak@pve": {"password": "x"}},
     "roles": {

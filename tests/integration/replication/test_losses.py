@@ -118,7 +118,6 @@ def risks(result):
     return re.findall(r"\(((?:ha|replica)-[a-z-]+)\)", " ".join(result["warnings"]))
 
 
-@pytest.mark.main_path
 @pytest.mark.parametrize("check", [False, True])
 def test_a_first_replica_names_its_risks_once(check):
     lab = unreplicated()
@@ -127,20 +126,17 @@ def test_a_first_replica_names_its_risks_once(check):
     assert succeeds(lab, "replication_job", **MOVED)["warnings"] == []
 
 
-@pytest.mark.main_path
 def test_a_replica_on_a_node_that_ha_may_not_use_is_named():
     result = succeeds(stage(), "replication_job", guest="100", target="pve3", rate="50")
     assert risks(result) == ["replica-unused"]
 
 
-@pytest.mark.main_path
 def test_a_risk_that_was_there_before_is_not_named():
     lab = unreplicated(nodes=["pve1", "pve2", "pve3", "pve4"], **OWN_NETWORK)
     assert risks(succeeds(lab, "replication_job", guest="100", target="pve2")) == ["ha-no-replica"]
     assert risks(succeeds(lab, "replication_job", guest="100", target="pve3")) == []
 
 
-@pytest.mark.main_path
 def test_a_policy_and_apply_warn_once_for_many_guests():
     rules = [{"replicas": ["pve1", "pve3"]}]
     result = succeeds(unreplicated(5), "replication_policy", rules=rules, check=True)

@@ -100,7 +100,6 @@ def starts(lab: Lab, node: str) -> Counter[int]:
     return found
 
 
-@pytest.mark.main_path
 def test_it_is_made_true_and_then_rests() -> None:
     lab = start()
     would = enforce(lab, check=True)

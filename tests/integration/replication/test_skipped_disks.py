@@ -35,7 +35,6 @@ def test_firmware_is_replicated_without_a_word_if_the_target_has_the_boot_disk(d
     assert succeeds(lab, "replication_info")["worst"] == "ok"
 
 
-@pytest.mark.main_path
 @pytest.mark.parametrize(
     ("guest", "key", "boot"),
     [

@@ -24,7 +24,6 @@ def fates(job):
     return found | {stay.guest: "stay" for stay in job.planned.stays if stay.outage}
 
 
-@pytest.mark.main_path
 def test_guests_are_off_for_as_long_as_planned_and_end_as_they_were():
     lab = start(EACH_WAY | {200: {"type": "ct", "disk": "local-lvm:2G"}})
     before = hardware(lab), operator_state(lab)

@@ -41,7 +41,6 @@ __all__ = ["start"]
 STAGES = ("installing", "before-restart", "restarted", "verifying", "releasing", "settling", "canary", "homing")
 
 
-@pytest.mark.main_path
 def test_an_upgrade_and_its_report(start, tmp_path):
     lab = start()
     before = operator_state(lab)
