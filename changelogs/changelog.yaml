@@ -663,7 +663,7 @@ releases:
         balancer.\n- The role ``rolling_upgrade`` could reboot nodes that the play
         had left out: by a condition, by a loop, or with ``serial`` and one\n  node
         in ``hosts``. So could the printed command for homing, which now asks first.\n-
-        A task could succeed while a container was off that HA had taken along. If
+        A task could succeed although a container that HA had taken along was off. If
         no container could start, a drain shut all of them down.\n- After a guest
         had failed to start, ``move_disk``, ``apply`` and later ``migrate`` tasks
         went on to shut down others.\n- ``migrate`` sent guests to a drained node
