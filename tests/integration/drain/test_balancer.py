@@ -141,7 +141,7 @@ def test_it_stays_paused_while_it_would_take_guests_to_where_they_cannot_start(s
     assert len(tasks(lab, "vzshutdown")) == 2
 
 
-@pytest.mark.parametrize("path", ["/nodes/pve1/storage$", "/cluster/ha/resources$"])
+@pytest.mark.parametrize("path", ["/nodes/pve1/storage$", "/cluster/ha/resources$", "/lxc/200/config$"])
 def test_a_guest_that_cannot_be_checked_keeps_it_paused(path):
     lab = containers_that_prefer_the_node()
     role(lab, "drained", pinned="auto", require_empty=True)
@@ -166,6 +166,44 @@ def test_a_failed_return_with_borrowed_failback_keeps_it_paused():
     assert not is_balanced(lab)
     lab.advance(300)
     assert not role(lab, "returned", max_down={"dns": 1}).get("failed") and is_balanced(lab)
+
+
+def returned_without(*vmids):
+    lab = containers_that_prefer_the_node()
+    role(lab, "drained", pinned="auto", require_empty=True, max_down={"dns": 1})
+    role(lab, "returned", max_down={"dns": 1}, exclude=list(vmids))
+    assert is_balanced(lab)
+    return lab
+
+
+@pytest.mark.parametrize("is_in_mode", [False, True])
+def test_the_end_of_the_mode_after_a_partial_return_leaves_it_on(is_in_mode):
+    lab = returned_without("201")
+    if is_in_mode:
+        succeeds(lab, "node_maintenance", node="pve1", state="active")
+    result = succeeds(lab, "node_maintenance", node="pve1", state="inactive")
+    assert is_balanced(lab) and result["changed"] == is_in_mode
+
+
+def test_the_end_of_the_mode_after_a_partial_return_pauses_it_for_guests_that_cannot_start():
+    lab = returned_without("200", "201")
+    succeeds(lab, "node_maintenance", node="pve1", state="active")
+    with without_storage("nas"):
+        succeeds(lab, "node_maintenance", node="pve1", state="inactive")
+        lab.advance(900)
+    assert not is_balanced(lab) and {200, 201} <= places(lab).keys()
+
+
+def test_a_return_that_can_never_read_the_rules_names_that():
+    lab = containers_that_prefer_the_node()
+    role(lab, "drained", pinned="auto", require_empty=True)
+    succeeds(lab, "node_maintenance", node="pve1", state="active")
+    with without_storage("nas"):
+        succeeds(lab, "node_maintenance", node="pve1", state="inactive")
+        fault = {"match": {"method": "GET", "path": "/cluster/ha/rules"}, "effect": {"status": 500}, "count": 999}
+        lab.cluster.faults.add(fault)
+        result = role(lab, "returned")
+    assert result["failed"] and "/cluster/ha/rules" in result["msg"] and not is_balanced(lab)
 
 
 def drain_with_mode(lab, node):

@@ -222,7 +222,8 @@ class WayBack:
         for guest in guests_of_balancer(state, node, exempt):
             if guest.vmid not in vmids:
                 continue
-            if is_unread or first_fault(state, node, [guest], self.request.policy.judge.accept):
+            is_unknown = is_unread or (is_online and state.config(guest.vmid) is None)
+            if is_unknown or first_fault(state, node, [guest], self.request.policy.judge.accept):
                 return guest.label
         return ""
 

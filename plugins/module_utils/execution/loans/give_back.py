@@ -144,6 +144,9 @@ def _judge_when_calm(
         return lender.require_lease is None or not any(why.passes for why in looks[-1][1].values() if why)
 
     wait(is_calm, clock, clock.monotonic() + HA_OVERDUE_S, _POLL, "HA and migrations to settle")
+    if not looks:
+        # The wait has passed over each failed read. This one raises its error.
+        is_calm()
     return looks[-1]
 
 
