@@ -9,7 +9,7 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain import drain, restore, way_out
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.request import DrainRequest, ModeOptions
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
-from tests.helpers.by_token import succeeds
+from tests.helpers.by_token import succeeds, task
 from tests.helpers.ha_rules import places, prefers, tasks, together
 from tests.helpers.inprocess import Killed, LabSession
 from tests.helpers.inprocess import together as at_once
@@ -176,22 +176,36 @@ def returned_without(*vmids):
     return lab
 
 
-@pytest.mark.parametrize("is_in_mode", [False, True])
-def test_the_end_of_the_mode_after_a_partial_return_leaves_it_on(is_in_mode):
+def test_an_end_of_the_mode_that_keeps_failback_pauses_it_until_the_next_return():
     lab = returned_without("201")
-    if is_in_mode:
-        succeeds(lab, "node_maintenance", node="pve1", state="active")
     result = succeeds(lab, "node_maintenance", node="pve1", state="inactive")
-    assert is_balanced(lab) and result["changed"] == is_in_mode
+    assert not is_balanced(lab) and any("balancer" in warning for warning in result["warnings"])
+    role(lab, "returned", max_down={"dns": 1}, exclude=["201"])
+    assert is_balanced(lab)
 
 
-def test_the_end_of_the_mode_after_a_partial_return_pauses_it_for_guests_that_cannot_start():
+@pytest.mark.parametrize("unread", [None, "/cluster/ha/rules", "/lxc/20./config$", "/nodes/pve1/storage$"])
+def test_the_end_of_the_mode_after_a_partial_return_spares_guests_that_cannot_start(unread):
     lab = returned_without("200", "201")
     succeeds(lab, "node_maintenance", node="pve1", state="active")
+    if unread:
+        lab.cluster.faults.add({"match": {"method": "GET", "path": unread}, "effect": {"status": 500}, "count": 999})
     with without_storage("nas"):
-        succeeds(lab, "node_maintenance", node="pve1", state="inactive")
+        task(lab, "node_maintenance", node="pve1", state="inactive")
         lab.advance(900)
     assert not is_balanced(lab) and {200, 201} <= places(lab).keys()
+
+
+def test_an_end_of_the_mode_that_does_not_wait_reboots_no_vm_that_stays_away():
+    lab = cluster({200: PAIR[200] | {"tags": ["dns"]}}, PREFERENCE)
+    role(lab, "drained", maintenance=False, pinned="auto", require_empty=True, max_down={"dns": 1})
+    succeeds(lab, "node_maintenance", node="pve1", state="active")
+    lab.advance(120)
+    role(lab, "returned", maintenance=False, max_down={"dns": 1})
+    before = reboots(lab)
+    succeeds(lab, "node_maintenance", node="pve1", state="inactive", wait=False)
+    lab.advance(900)
+    assert reboots(lab) == before and 100 in places(lab)
 
 
 def test_a_return_that_can_never_read_the_rules_names_that():

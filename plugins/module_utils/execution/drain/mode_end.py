@@ -20,7 +20,7 @@ from ...common.ignoring import ignoring
 from ...common.quantity import join_with_and
 from ...model.ha.timing import HA_NOTICES_S
 from ...model.records.record import BALANCER_OFF, FAILBACK_OFF, RULE_DISABLED, WorkRecord
-from ...planning.loans.balancer import DrainStatus, awaits_return, reason_to_pause
+from ...planning.loans.balancer import DrainStatus, reason_to_pause
 from ...planning.loans.loan import Loan, loans_of, loans_of_kind
 from ...planning.loans.way_home import limits_that_keep_failback, recorded_limits, why_not_straight_home
 from ...work.engine import wait
@@ -151,10 +151,8 @@ def _give_back(session: Session, record: WorkRecord, report: Report, *, check: b
     request = DrainRequest(record.subject)
     try:
         with DrainRecord(session, request) as work:
-            way = WayBack(work, request, report, check=check, timed=False)
-            kept = _failback_to_keep(way, loans_of(record))
-            has_returned = _has_returned_safely(way, record)
-            drain = DrainStatus(work.subject, is_switching=not is_last, awaits_return=bool(kept) and not has_returned)
+            kept = _failback_to_keep(WayBack(work, request, report, check=check, timed=False), loans_of(record))
+            drain = DrainStatus(work.subject, is_switching=not is_last, awaits_return=bool(kept))
             has_paused = False
             if reason_to_pause(drain) and not work.record.settled:
                 has_paused = pause_balancer(work, report, "the guests are back", check=check)
@@ -162,7 +160,7 @@ def _give_back(session: Session, record: WorkRecord, report: Report, *, check: b
             if is_last and not check:
                 await_failback(work, returns)
             if is_last:
-                returns.add(resume_balancer(work, report, check=check, is_in_mode=False, has_returned=has_returned))
+                returns.add(resume_balancer(work, report, check=check, is_in_mode=False))
     except MobilityError as error:
         return _GivenBack([error.message, *(text for text in describe_borrowed(record) if text not in error.message)])
     # The commands that turn failback on would break the limits too.
@@ -182,20 +180,6 @@ def _failback_to_keep(way: WayBack, loans: Sequence[Loan]) -> dict[Loan, str]:
     if limits := limits_that_keep_failback(work.record):
         why = f"The guests of {node} stay away until state=returned, because HA would not obey {join_with_and(limits)}."
         return dict.fromkeys(failback, why)
-    return _unsafe_failback(way, loans)
-
-
-def _has_returned_safely(way: WayBack, record: WorkRecord) -> bool:
-    """Return whether the drain has had its return, and only its limits keep failback borrowed. They need no pause."""
-    if awaits_return(record) or not limits_that_keep_failback(record):
-        return False
-    return not _unsafe_failback(way, loans_of(record))
-
-
-def _unsafe_failback(way: WayBack, loans: Sequence[Loan]) -> dict[Loan, str]:
-    """Return the loans of failback whose guests HA must not bring back, each with the reason."""
-    work, node = way.work, way.work.subject
-    failback = loans_of_kind(work.record, FAILBACK_OFF)
     if not find_node(read_resources(work.session), node).online:
         return dict.fromkeys(failback, f"{node} is not online, so the return of its guests cannot be checked.")
     return way.failback_to_keep(partial(why_not_straight_home, node, loans))

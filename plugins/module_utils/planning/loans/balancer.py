@@ -45,29 +45,24 @@ def reason_to_pause(drain: DrainStatus) -> Objection | None:
 
 
 def status_of_drain(record: WorkRecord, now: Surroundings, *, is_running: bool) -> DrainStatus:
-    """Return the status of a recorded drain. A task that is going to switch the mode has the pause in its record."""
+    """Return the status of a recorded drain.
+
+    A task that is going to switch the mode has the pause in its record. So does a drain whose return has failed, or has
+    left a guest at risk: only its next return can tell that the pause may end.
+    """
     node, homes = record.subject, record.homes
     borrowed = {loan.subject for loan in loans_of_kind(record, FAILBACK_OFF)}
     has_paused = bool(loans_of_kind(record, BALANCER_OFF))
+    is_out_of_service = bool(record.cordoned) or RecordFlag(EMPTIED, node) in record.flags
     away = (vm for vm in vms_kept_with_containers(now) if homes.get(vm.vmid, vm.node) != vm.node)
     at_risk = [vm.label for vm in away if borrowed & now.partner_group(vm.sid)]
     return DrainStatus(
         node,
         is_switching=is_running and has_paused,
         is_in_mode=node in now.ha_nodes and now.ha_nodes[node].requested,
-        awaits_return=awaits_return(record),
+        awaits_return=bool(borrowed) and (is_out_of_service or has_paused),
         guest_at_risk=next(iter(at_risk), ""),
     )
-
-
-def awaits_return(record: WorkRecord) -> bool:
-    """Return whether a drain has borrowed failback, and waits for its first return.
-
-    A return that has failed, or has left a guest at risk, keeps the pause in the record. Only the next one can end it.
-    """
-    is_out_of_service = bool(record.cordoned) or RecordFlag(EMPTIED, record.subject) in record.flags
-    has_paused = bool(loans_of_kind(record, BALANCER_OFF))
-    return bool(loans_of_kind(record, FAILBACK_OFF)) and (is_out_of_service or has_paused)
 
 
 def vms_kept_with_containers(now: Surroundings) -> list[Guest]:
