@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What a guest loses with a replica is reported before the write, and also if the task fails."""
+"""What a guest loses with a replica is reported once, and also if the task fails."""
 
 import re
 from unittest import mock
@@ -12,6 +12,7 @@ from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.printer impo
 from tests.helpers import drift_case
 from tests.helpers.by_token import succeeds, task
 from tests.helpers.client import Lab
+from tests.helpers.recovery_case import kill
 from tests.helpers.wire import scratch
 
 OWN_NETWORK = {"datacenter": {"replication": "network=10.0.0.0/24"}}
@@ -75,7 +76,29 @@ def test_each_job_has_a_line_before_the_first_write(check):
     with mock.patch.object(SILENT, "say", say):
         succeeds(lab, "replication_job", check=check, **MOVED)
     assert "create job 100-1 to pve3" in lines[0] and "remove job 100-0 to pve2" in lines[1]
-    assert check or "(ha-no-replica)" in lines[2]
+
+
+@pytest.mark.parametrize(
+    ("module", "options"),
+    [("replication_job", MOVED), ("replication_policy", {"rules": [{"replicas": ["pve1", "pve3"]}]})],
+)
+def test_a_warning_is_left_to_ansible_which_prints_those_of_the_result(module, options):
+    with mock.patch.object(SILENT, "say") as say:
+        result = succeeds(stage(), module, **options)
+    assert risks(result).count("ha-no-replica") == 1
+    assert "ha-no-replica" not in str(say.call_args_list)
+
+
+def test_a_failure_keeps_the_warnings_of_a_misspelt_node_and_of_a_removal_that_waits():
+    guest = {"node": "pve1", "disk": "local-zfs:2G", "replicate": ["pve2", "pve3"]}
+    lab = Lab.from_dict({"nodes": ["pve1", "pve2", "pve3"], "guests": {100: guest}})
+    lab.advance(240)
+    kill(lab, "pve3")
+    options = {"guest": "100", "state": "absent", "replicas": ["pve2", "pve3", "pve9"]}
+    foreseen = succeeds(lab, "replication_job", check=True, **options)["warnings"]
+    result = task(lab, "replication_job", timeout="1", **options)
+    assert result["failure"]["kind"] == "timeout"
+    assert len(foreseen) == 2 and result["warnings"] == foreseen
 
 
 def test_a_task_that_ends_early_keeps_its_warnings_and_speaks_of_replication():
