@@ -40,7 +40,7 @@ def describe_node(session: Session, node: str) -> dict[str, str] | None:
 
 
 def identify_node(session: Session, host: str, said: str, wanted: str | None) -> str:
-    """Return the name of the node that has answered :data:`WHO_ARE_YOU`. Two requests.
+    """Return the name of the node that has answered :data:`WHO_ARE_YOU`. Two requests, which several nodes share.
 
     :raises Invalid: the host is not a node, or the commands did not run as root.
     :raises Conflict: the host is another node than ``wanted``, or a node of another cluster.
@@ -50,9 +50,15 @@ def identify_node(session: Session, host: str, said: str, wanted: str | None) ->
     if len(shown) != 2:
         error = NotRoot if "/etc/pve/" in said and "Permission denied" in said else Invalid
         raise error(f"{host} is not a Proxmox VE node, or Ansible is not root there. Correct the inventory.")
-    nodes = {row["node"]: row.get("ssl_fingerprint") for row in session.get("/nodes")}
-    if shown != [ca_fingerprint(session.get(CERTIFICATES)), nodes.get(name)]:
+    # A certificate may have been renewed since the last answers, so only new ones can refuse a host.
+    if shown != _read_fingerprints(session, name, fresh=60.0) and shown != _read_fingerprints(session, name, fresh=0.0):
         raise Conflict(f"{host} is the node {name} of another cluster. Correct the inventory or api_host.")
     if wanted not in (None, name):
         raise Conflict(f"{host} is the node {name}, not {wanted}. Correct the inventory.")
     return name
+
+
+def _read_fingerprints(session: Session, node: str, *, fresh: float) -> list[str | None]:
+    """Return the fingerprints of the cluster's CA and of a node's certificate."""
+    nodes = {row["node"]: row.get("ssl_fingerprint") for row in session.get("/nodes", fresh=fresh)}
+    return [ca_fingerprint(session.get(CERTIFICATES, fresh=fresh)), nodes.get(node)]
