@@ -82,7 +82,7 @@ def test_only_snapshots_that_are_shown_to_be_ours_do_not_count(datasets, in_conf
 def test_a_replica_that_alone_keeps_snapshots_is_not_deleted(replica, original, if_working, otherwise, monkeypatch):
     datasets = {("pve1", TANK.where): original, ("pve2", TANK.where): replica}
     monkeypatch.setattr(volume_gate.read, "storages", lambda _session: (ELSEWHERE, CEPH, TANK))
-    monkeypatch.setattr(volume_gate, "list_datasets", lambda _session, *place: datasets[place])
+    monkeypatch.setattr(volume_gate, "list_datasets", lambda _session, node, root, _vmid: datasets[node, root])
     guard = volume_gate.require_replica_snapshots_unneeded
     for removed, said in ((job(), if_working), (job(disabled=True), otherwise), (job(fail_count=1), otherwise)):
         if said is Blocked:

@@ -34,7 +34,7 @@ BY_STEP = {
         "execution/node/restart.py": "require_no_guests require_no_guest_processes _require_nothing_hidden restart_node"
     },
     "install": {
-        "execution/node/identity.py": "identify_node",
+        "execution/node/identity.py": "identify_node _read_fingerprints",
         "execution/packages/checklist.py": "checklist is_acceptance is_accepted _run_pve8to9",
         "execution/packages/major.py": "require_nine",
         "execution/packages/space.py": "require_space",
@@ -99,7 +99,9 @@ BY_CONCERN = {
         "execution/replication/repair.py": "_require_as_planned",
     },
     "snapshots of other tools": {
-        "execution/volume_gate.py": "snapshots_lost_with require_replica_snapshots_unneeded _snapshots_only_on_replica",
+        "execution/volume_gate.py": (
+            "snapshots_lost_with require_replica_snapshots_unneeded _snapshots_only_on_replica _lacking_on_own_node"
+        ),
         "execution/zfs/foreign_snapshots.py": "list_datasets _foreign_names _own_snapshots",
     },
     "shutdowns and starts": {
