@@ -10,6 +10,8 @@ from tests.helpers.ha_rules import places, tasks
 from tests.integration.move.busy_vm import BUSY
 from tests.integration.witness.limits import most_at_once
 
+OK = "ok"
+
 
 @dataclass(frozen=True)
 class Row:
@@ -19,6 +21,7 @@ class Row:
     :ivar options: what both runs get, besides ``USUAL`` of the module. None takes an option out.
     :ivar cluster: keys of the cluster file that are replaced. Those of ``guest`` are added to guest 100.
     :ivar before: gets the lab first.
+    :ivar ends: how the runs without and with the option end: ``OK``, or the kind of their failure.
     """
 
     value: object
@@ -30,6 +33,7 @@ class Row:
     cluster: dict = field(default_factory=dict)
     before: Callable = id
     check: bool = False
+    ends: tuple[str, str] = (OK, OK)
 
 
 POOL = {"type": "zfspool", "content": "images,rootdir", "size": "1T"}
@@ -176,15 +180,15 @@ TABLE = {
         "guest": Row("101", node_of(101), "pve1", "pve2"),
         "target": Row("pve3", node_of(100), "pve2", "pve3"),
         "mode": Row("restart", ran("qmshutdown"), False, True),
-        "eject": Row(True, node_of(100), "pve1", "pve2", guest=ISO),
-        "with_local_disks": Row(False, node_of(100), "pve2", "pve1"),
+        "eject": Row(True, node_of(100), "pve1", "pve2", guest=ISO, ends=("blocked", OK)),
+        "with_local_disks": Row(False, node_of(100), "pve2", "pve1", ends=(OK, "blocked")),
         "migration_type": Row("insecure", sent("migration_type"), None, "insecure", AS_ROOT),
         "migration_network": Row("10.0.0.0/24", sent("migration_network"), None, "10.0.0.0/24", AS_ROOT),
         "parallel": Row(1, at_once, 2, 1, LIST),
         "parallel_target": Row(1, at_once, 2, 1, LIST),
         "parallel_cluster": Row(1, at_once, 2, 1, LIST),
-        "max_down": Row({"dns": 0}, node_of(200), "pve2", "pve1", {"guest": "200"}),
-        "max_pause": Row("500ms", node_of(100), "pve2", "pve1", guest=BUSY),
+        "max_down": Row({"dns": 0}, node_of(200), "pve2", "pve1", {"guest": "200"}, ends=(OK, "blocked")),
+        "max_pause": Row("500ms", node_of(100), "pve2", "pve1", guest=BUSY, ends=(OK, "task_failed")),
         "bwlimit": Row("5M", takes_minutes, False, True),
         "link_mbit": Row(10, lambda run: bool(run.result["warnings"]), False, True, check=True),
         "target_storage": Row("fast", storages, "tank nas", "fast nas"),
@@ -199,15 +203,31 @@ TABLE = {
             {"web": "true"}, lambda run: any("command" in row for row in run.writes), False, True, guest=AGENT
         ),
         "boot_timeout": Row(
-            "1m", fails, False, True, {"mode": "restart", "proof": "true"}, AGENT | {"boot_time": "3m"}
+            "1m",
+            fails,
+            False,
+            True,
+            {"mode": "restart", "proof": "true"},
+            AGENT | {"boot_time": "3m"},
+            ends=(OK, "task_failed"),
         ),
-        "placement": Row(APART, node_of(100), "pve2", "pve1", cluster=BESIDE),
+        "placement": Row(APART, node_of(100), "pve2", "pve1", cluster=BESIDE, ends=(OK, "blocked")),
         "policy": Row({"parallel": 1}, at_once, 2, 1, LIST),
         "preflight": Row("skip", finds("network-unset"), True, False),
-        "accept": Row(["placement-strict"], node_of(100), "pve1", "pve2", {"placement": APART}, cluster=BESIDE),
+        "accept": Row(
+            ["placement-strict"],
+            node_of(100),
+            "pve1",
+            "pve2",
+            {"placement": APART},
+            cluster=BESIDE,
+            ends=("blocked", OK),
+        ),
         "wait": Row(False, still_runs("qmigrate"), False, True, SLOW),
-        "timeout": Row("30s", kind, None, "timeout", SLOW),
-        "on_timeout": Row("cancel", still_runs("qmigrate"), True, False, SLOW | {"timeout": "30s"}),
+        "timeout": Row("30s", kind, None, "timeout", SLOW, ends=(OK, "timeout")),
+        "on_timeout": Row(
+            "cancel", still_runs("qmigrate"), True, False, SLOW | {"timeout": "30s"}, ends=("timeout", "timeout")
+        ),
         "follow": "unit/compat/test_old_options.py::test_handles_are_followed_for_a_while_and_to_the_end",
     },
     "move_disk": {
@@ -218,15 +238,28 @@ TABLE = {
         "format": Row("qcow2", sent("format"), None, "qcow2"),
         "delete": Row(True, storages, "local nas tank", "local nas"),
         "bwlimit": Row("5M", takes_minutes, False, True),
-        "allow_stop": Row(True, ran("move_volume"), False, True, {"guest": "200", "disk": "all", "storage": "fast"}),
+        "allow_stop": Row(
+            True,
+            ran("move_volume"),
+            False,
+            True,
+            {"guest": "200", "disk": "all", "storage": "fast"},
+            ends=("invalid", OK),
+        ),
         "stop_timeout": Row(
             "7m", sent("timeout"), "180", "420", {"guest": "200", "disk": "all", "storage": "fast", "allow_stop": True}
         ),
-        "preflight": Row("warn", ran("qmmove"), False, True, {"storage": "fast"}, FULL, SMALL_TARGET),
-        "accept": Row(["disk-space"], ran("qmmove"), False, True, {"storage": "fast"}, FULL, SMALL_TARGET),
+        "preflight": Row(
+            "warn", ran("qmmove"), False, True, {"storage": "fast"}, FULL, SMALL_TARGET, ends=("blocked", OK)
+        ),
+        "accept": Row(
+            ["disk-space"], ran("qmmove"), False, True, {"storage": "fast"}, FULL, SMALL_TARGET, ends=("blocked", OK)
+        ),
         "wait": Row(False, still_runs("qmmove"), False, True, SLOW),
-        "timeout": Row("30s", kind, None, "timeout", SLOW),
-        "on_timeout": Row("cancel", still_runs("qmmove"), True, False, SLOW | {"timeout": "30s"}),
+        "timeout": Row("30s", kind, None, "timeout", SLOW, ends=(OK, "timeout")),
+        "on_timeout": Row(
+            "cancel", still_runs("qmmove"), True, False, SLOW | {"timeout": "30s"}, ends=("timeout", "timeout")
+        ),
         "follow": "unit/compat/test_old_options.py::test_handles_are_followed_for_a_while_and_to_the_end",
         "for_seconds": Row(20, lambda run: "follow" in run.result, False, True, SLOW),
     },
@@ -248,9 +281,11 @@ TABLE = {
         "discard": Row(
             ["web"], copies, ["kept", "replica"], ["replica"], {"repair": True}, REPLICA, before=break_replica
         ),
-        "accept": Row(["space-headroom"], jobs("target"), [], ["pve2"], guest=LARGE, cluster=TIGHT_POOL),
+        "accept": Row(
+            ["space-headroom"], jobs("target"), [], ["pve2"], guest=LARGE, cluster=TIGHT_POOL, ends=("blocked", OK)
+        ),
         "wait": Row(False, copies, [], ["replica"], {"state": "absent"}, REPLICA),
-        "timeout": Row("90s", kind, None, "timeout", {"wait_for_sync": True, "rate": "5"}),
+        "timeout": Row("90s", kind, None, "timeout", {"wait_for_sync": True, "rate": "5"}, ends=(OK, "timeout")),
         "follow": "unit/compat/test_old_options.py::test_a_copy_is_awaited_and_then_renewed",
         "for_seconds": Row(20, lambda run: "follow" in run.result, False, True, {"wait_for_sync": True}),
     },
@@ -264,8 +299,8 @@ TABLE = {
         ),
         "guest": Row("101", first_move("guest"), 100, 101),
         "target": Row("pve3", first_move("target"), "pve2", "pve3"),
-        "eject": Row(True, fails, True, False, guest=ISO),
-        "target_storage": Row("fast", fails, True, False, guest=FILLING, cluster=SMALL_POOL),
+        "eject": Row(True, fails, True, False, guest=ISO, ends=("blocked", OK)),
+        "target_storage": Row("fast", fails, True, False, guest=FILLING, cluster=SMALL_POOL, ends=("blocked", OK)),
         "mode": Row("restart", lambda run: run.result["estimate"]["downtime_ms"] > 5000, False, True),
         "node": Row(
             "pve3", lambda run: len(run.result["moves"]), 4, 0, {"guest": None, "target": None, "node": "pve1"}
@@ -292,7 +327,9 @@ TABLE = {
             {"guest": None, "target": None},
         ),
         "facts": Row(facts_with_guest_on_pve2, lambda run: len(run.result["moves"]), 1, 0),
-        "accept": Row(["placement-strict"], fails, True, False, {"placement": APART}, cluster=BESIDE),
+        "accept": Row(
+            ["placement-strict"], fails, True, False, {"placement": APART}, cluster=BESIDE, ends=("blocked", OK)
+        ),
         "accept_note": Row(
             "agreed",
             lambda run: "agreed" in str(run.result["accepted"]),
@@ -301,9 +338,9 @@ TABLE = {
             {"placement": APART, "accept": ["placement-strict"]},
             cluster=BESIDE,
         ),
-        "fail_on": Row("never", fails, True, False, guest=ISO),
-        "rules": Row([OWN_RULE], finds("no-web"), False, True, {"guest": None, "target": None}),
-        "with_local_disks": Row(False, fails, False, True),
+        "fail_on": Row("never", fails, True, False, guest=ISO, ends=("blocked", OK)),
+        "rules": Row([OWN_RULE], finds("no-web"), False, True, {"guest": None, "target": None}, ends=(OK, "blocked")),
+        "with_local_disks": Row(False, fails, False, True, ends=(OK, "blocked")),
         "thresholds": Row({"storage_headroom": 99.9}, finds("space-headroom"), False, True),
         "isolated": Row(
             True,
@@ -313,6 +350,6 @@ TABLE = {
             cluster={"datacenter": {"migration": {"type": "insecure", "network": "10.0.0.0/24"}}},
         ),
         "report": Row("report.json", lambda run: (run.folder / "report.json").exists(), False, True),
-        "placement": Row(APART, fails, False, True, cluster=BESIDE),
+        "placement": Row(APART, fails, False, True, cluster=BESIDE, ends=(OK, "blocked")),
     },
 }

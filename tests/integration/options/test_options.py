@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Each option of a core module changes what its row in the table says."""
+"""Each option of a core module changes what its row in the table says, and both runs end as it says."""
 
 import copy
 from dataclasses import dataclass
@@ -14,7 +14,7 @@ from tests.helpers.client import Lab
 from tests.helpers.lab_host import LabHost
 from tests.helpers.wire import ACCESS, connected, scratch
 from tests.helpers.worker import run_task
-from tests.integration.options.table import CLUSTER, TABLE, USUAL, Row
+from tests.integration.options.table import CLUSTER, OK, TABLE, USUAL, Row
 
 ROWS = [(module, option) for module, rows in TABLE.items() for option, row in rows.items() if isinstance(row, Row)]
 
@@ -55,13 +55,15 @@ def look_at_run(module, row, given):
         ):
             result = run_task(module, options | {"api_host": "pve1"}, check=row.check)
         assert "exception" not in result, result["exception"]
-        return row.look(Run(lab, result, writes, lab.now - began, folder)), result.get("msg")
+        end = result["failure"]["kind"] if result.get("failed") else OK
+        return end, row.look(Run(lab, result, writes, lab.now - began, folder)), result.get("msg")
 
 
 @pytest.mark.parametrize(("module", "option"), ROWS)
 def test_an_option_makes_its_difference(module, option):
     row = TABLE[module][option]
     assert row.usual != row.changed
-    for given, expected in (({}, row.usual), ({option: row.value}, row.changed)):
-        seen, message = look_at_run(module, row, given)
-        assert seen == expected, f"with {list(given)}: {message}"
+    runs = ({}, {option: row.value})
+    for given, wanted_end, expected in zip(runs, row.ends, (row.usual, row.changed), strict=True):
+        end, seen, message = look_at_run(module, row, given)
+        assert (end, seen) == (wanted_end, expected), f"with {list(given)}: {message}"
