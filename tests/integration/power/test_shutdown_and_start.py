@@ -57,6 +57,7 @@ def upgrade(lab, **variables):
 # ---------------------------------------------------------------- its time
 
 
+@pytest.mark.main_path
 @each_command
 @pytest.mark.parametrize("given", [{"shutdown": "100s"}, {"shutdown": "250s", "startup": "down=300"}])
 def test_ha_gives_a_vm_its_time(command, given):

@@ -20,12 +20,21 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import Report, Row
 from tests.helpers.client import Lab
 from tests.helpers.inprocess import LabSession
+from tests.integration.replication.broken_replicas import volumes
 from tests.integration.replication.replicas import GUESTS, control, declare, home_from, jobs, migrate, start, synced
 
 
 @pytest.fixture
 def lab() -> Lab:
     return start()
+
+
+@pytest.mark.parametrize(("cleanup", "holders"), [("keep", ["pve2", "pve3"]), ("full", ["pve3"])])
+def test_cleanup_decides_about_the_old_copy_of_a_replica_that_moves(lab: Lab, cleanup: str, holders: list[str]) -> None:
+    declare(lab, replicas=["pve1", "pve2"], wait_for_sync=True)
+    declare(lab, replicas=["pve1", "pve3"], cleanup=cleanup)
+    assert list(jobs(lab)) == ["pve3"]
+    assert [node for node in ("pve2", "pve3") if volumes(lab, node)] == holders
 
 
 # ---------------------------------------------------------------- declared twice
