@@ -14,8 +14,9 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 from unittest import mock
 
-from tests.integration.witness import runs
+from tests.integration.witness import exact, runs
 from tests.integration.witness.comparison import compare
+from tests.integration.witness.found import ALWAYS_COMPARED
 from tests.integration.witness.logins import LOGINS, WITH_HA
 from tests.integration.witness.outcome import REFUSED, WRONG
 from tests.integration.witness.releases import Kept, check_out, commit_of
@@ -41,12 +42,19 @@ def parse_options():
     parser.add_argument("--logins", action="store_true", help="instead, run ansible-playbook: RELEASE/LOGIN/WORK")
     parser.add_argument("--checkout", help="try the collection of another folder, release or commit")
     parser.add_argument("--beside", action="append", default=[], metavar="RELEASE", help="list the differences")
+    parser.add_argument("--exact", action="store_true", help="with --beside: list each difference, and excuse none")
+    parser.add_argument("--record", metavar="FOLDER", help=argparse.SUPPRESS)
     options = parser.parse_args()
+    if options.exact and (options.logins or not options.beside):
+        parser.error("--exact needs --beside, and does not work with --logins")
+    if options.exact and not (options.drawn or options.calls or options.runs):
+        options.drawn, options.calls = exact.CLUSTERS, exact.CALLS
     options.is_table = not (options.drawn or options.calls or options.runs or options.logins)
     if options.beside and options.is_table:
         parser.error("--beside needs --drawn, --calls, --runs or --logins")
-    for release in [*options.beside, *([] if Path(options.checkout or ".").is_dir() else [options.checkout])]:
-        if not commit_of(release):
+    folders = [options.checkout or ".", *(options.beside if options.exact else ())]
+    for release in [*options.beside, options.checkout or "."]:
+        if not (release in folders and Path(release).is_dir()) and not commit_of(release):
             parser.error(f"{release} is no release or commit in the history of this checkout")
     return options
 
@@ -87,8 +95,14 @@ def chosen_runs(options):
         return [name for name in ROWS if is_named(name, options)]
     names = runs.names_of(options.drawn, options.calls, int(options.seed))
     if options.command == "*":
-        names = filter(runs.is_compared, names)
+        names = list(filter(runs.is_compared, names))
+    if options.drawn and options.beside:
+        names = dict.fromkeys([*names, *ALWAYS_COMPARED])
     return [name for name in names if is_named(name, options) and fnmatchcase(name, f"*/{options.command}")]
+
+
+def required_runs(options):
+    return chosen_runs(options) or sys.exit("No run has such a name.")
 
 
 def outcome_of(name, options, collections):
@@ -107,9 +121,7 @@ def outcome_of(name, options, collections):
 
 def run_and_compare(options, collections):
     """Print a line for each run, and one for each difference from a release that is not intended."""
-    names = chosen_runs(options)
-    if not names:
-        sys.exit("No run has such a name.")
+    names = required_runs(options)
     releases = [Kept(release, options.login) for release in options.beside]
     for kept in releases:
         kept.complete(names)
@@ -168,6 +180,8 @@ def run_table(options):
 def main():
     options = parse_options()
     gc.set_threshold(50_000)
+    if options.exact:
+        return exact.compare_exactly(required_runs(options), options)
     # The collection starts nothing once its parent has ended, and a run in the background outlives its shell.
     with tempfile.TemporaryDirectory() as folder, mock.patch.object(os, "getppid", return_value=os.getpid()):
         if options.checkout is None:
@@ -175,6 +189,10 @@ def main():
             sys.path.insert(0, str(area.COLLECTIONS))
         else:
             use_checkout(options.checkout, folder)
+        if options.record:
+            from tests.integration.witness.transcript import record_all
+
+            return record_all(options.rows, options.record, options.login)
         if not options.is_table:
             return run_and_compare(options, folder if options.checkout else area.COLLECTIONS)
         return run_table(options)

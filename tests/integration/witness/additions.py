@@ -10,6 +10,8 @@ from tests.integration.witness.limits import TAG
 
 PLAIN_SEEDS = (3, 9, 10, 16, 26, 98, 128, 220, 287, 294)
 """These have found a fault without any addition, mishap or ``exclude``, and must go on showing it."""
+EXCLUDED = {1003: 101, 1374: 101}
+"""The guest that the drain of a cluster excludes. A rule keeps it with a VM that cannot leave."""
 MIXED_CONTAINER = 210
 THIN = {"storage": "tank", "size": "200G", "used": "2G"}
 

@@ -112,7 +112,7 @@ def _more_often(kind, now, then, tasks):
 
 @cache
 def intended():
-    return yaml.safe_load(Path(__file__).with_name("intended.yml").read_text(encoding="utf-8"))
+    return yaml.safe_load(Path(__file__).with_name("intended.yml").read_text(encoding="utf-8")) or {}
 
 
 def is_allowed_by(entry, difference, ours, theirs, release):
@@ -127,18 +127,13 @@ def is_allowed_by(entry, difference, ours, theirs, release):
         and set(entry.get("traits", ())) <= set(ours.traits)
         and bool(re.search(entry.get("shows", ""), difference.text))
         and any(re.search(along_with, other.text) for other in differences(ours, theirs))
-        and bool(re.search(entry.get("after", ""), " ".join(task.said for task in ours.tasks)))
         and bool(re.search(entry.get("release_was", ""), theirs.why))
         and any(_fits(entry, task) for task in difference.tasks or [Task("")])
     )
 
 
 def _fits(entry, task):
-    return (
-        task.command in entry["commands"]
-        and entry.get("options", {}).items() <= task.options.items()
-        and re.search(entry.get("says", ""), f"{task.error} {task.said}")
-    )
+    return task.command in entry["commands"] and entry.get("options", {}).items() <= task.options.items()
 
 
 def compare(ours, theirs, release):

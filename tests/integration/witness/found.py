@@ -77,6 +77,9 @@ DRAWN = {
 }
 """The runs on drawn clusters that have found a fault, with the harm of release 1.7.0 if it shows there."""
 
+ALWAYS_COMPARED = ("1003/drain", "1374/drain")
+"""Runs beyond the usual range that have found a fault. Each comparison of drawn clusters has them."""
+
 CHANGED = {
     ("1.9.0", "1.8.0"): (
         ("409/call", "slower: replication_job takes *"),

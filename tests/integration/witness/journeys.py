@@ -5,7 +5,7 @@
 import random
 
 from tests.integration.witness import goals
-from tests.integration.witness.additions import MIXED_CONTAINER, PLAIN_SEEDS
+from tests.integration.witness.additions import EXCLUDED, MIXED_CONTAINER, PLAIN_SEEDS
 from tests.integration.witness.controller import Controller, Failed
 from tests.integration.witness.drawn import has_balancer, has_groups
 from tests.integration.witness.goals import SOURCE
@@ -151,6 +151,8 @@ class Journey(Run):
         dice, guests = random.Random(f"exclude {self.seed}"), self.guests_to_migrate()
         if maintenance:
             guests = [vmid for vmid in guests if "ha" not in self.layout["guests"][vmid]]
+        if EXCLUDED.get(self.seed) in guests:
+            return [EXCLUDED[self.seed]]
         if not guests or self.seed in PLAIN_SEEDS or dice.random() > 0.2:
             return []
         return [dice.choice(guests)]

@@ -12,7 +12,7 @@ from pathlib import Path
 from tests.integration.witness.outcome import Outcome
 from tools.area import CHECKOUT
 
-COMMITS = {"1.6.0": "749789f4", "1.7.0": "94640fb6", "1.8.0": "530ca277", "1.9.0": "451dd139"}
+COMMITS = {"1.6.0": "749789f4", "1.7.0": "94640fb6", "1.8.0": "530ca277", "1.9.0": "451dd139", "1.10.0": "232e6dbf"}
 LAST = list(COMMITS)[-1]
 KEPT = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "pve.mobility/witness")
 _HELPERS = ("as_user", "by_token", "client", "inprocess", "lab_host", "session", "wire", "worker")
@@ -24,7 +24,10 @@ _STAGE = (
     *(f"tests/helpers/{name}.py" for name in _HELPERS),
 )
 """All that decides a run besides the collection, unless it is in ``_OFF_STAGE``."""
-_OFF_STAGE = ("test_*", "witness/__main__.py", "witness/comparison.py", "witness/found.py", "witness/releases.py")
+_OFF_STAGE = (
+    "test_*",
+    *(f"witness/{name}.py" for name in ("__main__", "changes", "comparison", "found", "releases")),
+)
 
 
 @cache

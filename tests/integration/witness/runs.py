@@ -6,11 +6,12 @@ from functools import lru_cache
 
 import yaml
 
-WORK = ("migrate", "drain", "maintenance", "upgrade", "recovery")
+DETOURS = ("revisit", "resume", "throttled")
+WORK = ("migrate", "drain", "maintenance", "upgrade", "recovery", *DETOURS)
 CALL = "call"
 CLUSTERS, CALLS = 300, 1000
 """The size of the full comparison. Samples only have its runs."""
-EVERY = {"maintenance": 2, "upgrade": 4, "recovery": 2}
+EVERY = {"maintenance": 2, "upgrade": 4, "recovery": 2, "revisit": 5, "resume": 3, "throttled": 7}
 """Work that takes long to play is only compared on each so many clusters, unless it is asked for by name."""
 
 
@@ -33,19 +34,42 @@ def _cluster_of(seed):
     return draw(seed)
 
 
-def play(name, show=False, login=None):
-    """Return the outcome of a run. :param login: the name of a login for a drawn cluster, instead of the drawn one."""
-    from tests.integration.witness.additions import PLAIN_SEEDS
-    from tests.integration.witness.caller import Caller
+def draw(name):
+    """Return the call or the cluster of a run."""
     from tests.integration.witness.calls import draw_call
+    from tests.integration.witness.detours import with_slow_storages
+
+    seed, work = name.split("/")
+    if work == CALL:
+        return draw_call(int(seed))
+    layout = _cluster_of(int(seed))
+    return with_slow_storages(layout, seed) if work == "throttled" else layout
+
+
+def prepare(name, drawn, show=False, login=None):
+    """Return a run on its lab. :param login: the name of a login for a drawn cluster, instead of the drawn one."""
+    from tests.integration.witness.caller import Caller
+    from tests.integration.witness.detours import Detour
     from tests.integration.witness.journeys import Journey
 
     seed, work = name.split("/")
-    call = draw_call(int(seed)) if work == CALL else None
-    layout = call.layout if call else _cluster_of(int(seed))
     if show:
-        print(yaml.safe_dump(layout, default_flow_style=None, width=120))
-    run = Caller(call, show) if call else Journey(layout, int(seed), show, login)
-    if call or int(seed) not in PLAIN_SEEDS:
+        print(yaml.safe_dump(drawn.layout if work == CALL else drawn, default_flow_style=None, width=120))
+    if work == CALL:
+        return Caller(drawn, show)
+    return (Detour if work in DETOURS else Journey)(drawn, int(seed), show, login)
+
+
+def finish(name, run):
+    """Play a prepared run, and return its outcome."""
+    from tests.integration.witness.additions import PLAIN_SEEDS
+
+    seed, work = name.split("/")
+    if work == CALL or (int(seed) not in PLAIN_SEEDS and work not in DETOURS):
         run.add_mishap(name, run.guests_to_migrate())
-    return run.outcome(name if call else work)
+    return run.outcome(name if work == CALL else work)
+
+
+def play(name, show=False, login=None):
+    """Return the outcome of a run."""
+    return finish(name, prepare(name, draw(name), show, login))

@@ -19,7 +19,7 @@ TASK = Task("migrate", {"mode": "auto"}, seconds=100, logins=["pve1"], keys=KEYS
 END = {"places": {"100": "pve2", "101": "anywhere"}, "settings": {"HA failback of 100": "1"}}
 RUN = Outcome("1/call", RIGHT, True, [100], migrations=[100], traits=["ha"], tasks=[TASK], **END)
 FAILED = replace(RUN, is_finished=False, tasks=[replace(TASK, error="no (ha-rule)")])
-ENTRY = {"from": "1.8.0", "kinds": ["fails"], "commands": ["migrate"], "says": "ha-rule"}
+ENTRY = {"from": "1.8.0", "kinds": ["fails"], "commands": ["migrate"], "shows": "ha-rule"}
 
 
 def with_task(**values):
@@ -98,10 +98,8 @@ def test_keys_that_are_data_are_left_out():
         ({}, "1.9.0", False),
         ({"kinds": ["slower"]}, "1.8.0", False),
         ({"commands": ["drain"]}, "1.8.0", False),
-        ({"says": "space"}, "1.8.0", False),
         ({"shows": "space"}, "1.8.0", False),
         ({"along_with": "space"}, "1.8.0", False),
-        ({"after": "space"}, "1.8.0", False),
         ({"options": {"mode": "offline"}}, "1.8.0", False),
         ({"traits": ["ha", "balancer"]}, "1.8.0", False),
         ({"release_was": "off"}, "1.8.0", False),
@@ -121,22 +119,10 @@ def test_an_entry_covers_nothing_beyond_its_bound(seconds, is_covered):
     assert bool(lines) != is_covered
 
 
-@pytest.mark.parametrize(
-    ("shutdowns", "listed"),
-    [([100, 100], []), ([100, 100, 100], ["3 of 100, not 1"]), ([100, 100, 101], ["1 of 101, not 0"])],
-)
-def test_failback_that_is_given_back_only_excuses_one_shutdown_of_its_own_guest(shutdowns, listed):
-    ours = replace(with_task(command="node_maintenance"), shutdowns=shutdowns, traits=["no max_down"])
-    theirs = replace(ours, shutdowns=[100], settings={"HA failback of 100": "0"})
-    with mock.patch.object(comparison, "commit_of", str):
-        lines, _used = compare(ours, theirs, "1.9.0")
-    assert [line.partition("shutdowns: ")[2] for line in lines] == listed
-
-
 @pytest.mark.parametrize("name", intended())
 def test_an_intended_difference_is_narrow_and_bounded(name):
     entry = intended()[name]
-    optional = {"says", "after", "along_with", "options", "traits", "release_was", "at_most", "page"}
+    optional = {"along_with", "options", "traits", "release_was", "at_most", "page"}
     assert entry.keys() - optional == {"from", "kinds", "commands", "harm", "shows"}
     assert set(entry["kinds"]) <= set(KINDS)
     assert ("at_most" in entry) == any(kind in MEASURED for kind in entry["kinds"])

@@ -35,7 +35,7 @@ def causes_of_refusals(work, traits):
     yield "(ha-rebalance)"
     if work == "migrate":
         yield from ("(ha-preferred-node)", "(ha-rule)", "(ha-partner-stuck)", "(passthrough", "(replica-missing)")
-    if work == "drain":
+    if work in ("drain", "throttled", "revisit"):
         yield "is excluded, but"
     if "token without ha" in traits:
         yield "lacks the feature ha"

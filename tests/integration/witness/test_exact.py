@@ -1,0 +1,86 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The exact comparison is silent on equal runs, and shows each planted change as one kind."""
+
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+from tests.integration.witness.changes import changes, summary
+from tests.integration.witness.events import PRINTED, REQUEST, RESULT, SSH, TASK, Event
+from tools.area import CHECKOUT
+
+RUN = [
+    Event(0, "migrate", TASK, "{}"),
+    Event(1, "migrate", SSH, "pve1: zfs list"),
+    Event(2, "migrate", REQUEST, "POST /nodes/pve1/qemu/100/migrate target=pve2 bwlimit=10"),
+    Event(3, "migrate", PRINTED, "100 web pve1 → pve2 done in 9 s"),
+    Event(3, "migrate", RESULT, "changed: true"),
+]
+
+
+def edited(number, **values):
+    return [event._replace(**values) if place == number else event for place, event in enumerate(RUN)]
+
+
+def kinds(ours):
+    return [change.kind for change in changes(ours, RUN) if not change.cause]
+
+
+def test_equal_runs_have_no_change():
+    assert changes(list(RUN), RUN) == []
+
+
+@pytest.mark.parametrize(
+    ("ours", "kind"),
+    [
+        (edited(1, text="pve1: zfs list -H"), "changed: SSH command pveN: zfs list"),
+        (edited(2, time=2.5), "the same step at another time"),
+        (edited(3, text="100 web pve1 → pve2 done in 8 s"), "changed: printed line N web pveN → …"),
+        (edited(4, text="changed: false"), "changed: result changed"),
+        (edited(4, command="drain"), "the same lines in another task"),
+        (RUN[:1] + RUN[2:], "gone: SSH command pveN: zfs list"),
+        ([*RUN, Event(3, "migrate", RESULT, "lost: []")], "new: result lost"),
+    ],
+)
+def test_each_difference_is_a_change(ours, kind):
+    assert kinds(ours) == [kind]
+
+
+def test_the_list_counts_the_runs_of_a_kind_and_marks_the_words():
+    ours = edited(2, text="POST /nodes/pve1/qemu/100/migrate target=pve2")
+    title, example = summary({name: changes(ours, RUN) for name in ("1/call", "2/call")})
+    assert title.split() == ["2", "changed:", "request", "POST", "/nodes/pveN/qemu/N/migrate"]
+    assert example.strip().startswith("1/call, migrate: POST") and example.endswith("target=pve2[- bwlimit=10-]")
+
+
+def test_what_differs_after_the_runs_have_parted_is_still_named():
+    ours = [RUN[0], *edited(4, text="changed: false")[2:]]
+    assert list(summary({"1/call": changes(ours, RUN)}))[2].strip() == "Then differ: result changed (1)"
+
+
+PLANTED = {
+    "nothing": ("execution/drain/drain.py", "", "", ""),
+    "a changed message": ("execution/drain/result.py", '} migrated"', '} sent"', "[-migrated-]{+sent+}"),
+    "a lost warning": ("execution/drain/drain.py", "+= describe_borrowed(work.record)", "+= []", "gone: result warn"),
+    "a dropped parameter": ("execution/move/start.py", 'params["bwlimit"] = request.bwlimit', "pass", "[-bwlimit"),
+}
+
+
+@pytest.mark.long
+@pytest.mark.always
+@pytest.mark.parametrize(("file", "old", "new", "shown"), PLANTED.values(), ids=PLANTED)
+def test_a_planted_change_is_shown(tmp_path, file, old, new, shown):
+    for part in ("meta", "playbooks", "plugins", "roles", "tests/helpers"):
+        shutil.copytree(CHECKOUT / part, tmp_path / part)
+    shutil.copy(CHECKOUT / "galaxy.yml", tmp_path)
+    source = tmp_path / "plugins/module_utils" / file
+    text = source.read_text(encoding="utf-8")
+    assert old in text
+    source.write_text(text.replace(old, new), encoding="utf-8")
+    command = [sys.executable, "-m", "tests.integration.witness", "--exact", f"--checkout={tmp_path}", "--beside=."]
+    command += ["--runs", "1003/drain", "7/throttled", "4/upgrade"]
+    done = subprocess.run(command, cwd=CHECKOUT, capture_output=True, text=True, check=False)
+    assert (done.returncode, shown in done.stdout) == (int(bool(shown)), True), done.stdout + done.stderr
