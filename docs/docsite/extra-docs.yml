@@ -35,7 +35,8 @@ sections:
       - recovery
   - title: Keep as code
     toctree:
-      - as_code
+      - nightly_playbook
+      - {ref: as_code, title: "The cluster file"}
       - placement
       - inventory
       - automation

@@ -7,8 +7,9 @@ from __future__ import annotations
 import json
 import os
 import re
+import shutil
 import subprocess
-from textwrap import dedent
+from textwrap import dedent, indent
 
 import pytest
 import yaml
@@ -62,6 +63,20 @@ def test_the_play_of_the_manual_converges_in_a_project_of_the_user(tmp_path):
     said = molecule_test(tmp_path, dict(os.environ))
     assert len(re.findall(r"TASK .* : Create the dataset", said)) == 2
     assert said.count("datacenter.cfg after:") == 1
+
+
+@pytest.mark.long
+def test_the_example_runs_for_its_guests_with_its_own_inventory(tmp_path):
+    page = (CHECKOUT / "docs/docsite/rst/rehearsal.rst").read_text().partition("your inventory\n--")[2]
+    arguments, converge = map(dedent, re.findall(r"code-block:: yaml\n\n((?:    .*\n)+)", page))
+    shutil.copytree(CHECKOUT / "docs/examples/site", tmp_path, dirs_exist_ok=True)
+    lab, file = CHECKOUT / "extensions/molecule/site/lab/cluster.yml", tmp_path / "group_vars/all/cluster.yml"
+    assert main(["scenario", f"--cluster={lab}", f"--file={file}", f"--folder={tmp_path}/molecule"]) == 0
+    settings = tmp_path / "molecule/default/molecule.yml"
+    settings.write_text(re.sub(r"( +)- --inventory.*\n", lambda line: indent(arguments, line[1]), settings.read_text()))
+    (tmp_path / "molecule/default/converge.yml").write_text(converge)
+    said = molecule_test(tmp_path, dict(os.environ))
+    assert set(re.findall(r"changed: \[(web|db|build)\]", said)) == {"web", "db", "build"}
 
 
 @pytest.mark.long

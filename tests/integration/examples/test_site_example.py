@@ -2,14 +2,20 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The example of a team's repository does no harm when it runs every night. Molecule tests its usual run."""
 
-import pytest
+import re
+import shutil
 
+import pytest
+import yaml
+
+from tests.helpers.examples import pieces
 from tests.helpers.harness import running_lab
 from tests.integration.api.site import Site, ok
 from tools.area import CHECKOUT
 
 pytestmark = [pytest.mark.long, pytest.mark.own_lab]
 
+EXAMPLE = CHECKOUT / "docs/examples/site"
 CLUSTER = {
     "nodes": ["pve1", "pve2"],
     "storages": {name: {"type": "zfspool", "pool": name, "content": "images,rootdir"} for name in ("tank", "spare")},
@@ -27,13 +33,27 @@ def site(tmp_path):
         yield Site(lab, tmp_path)
 
 
-def run(site, **guests):
-    (site.folder / "site.yml").write_text((CHECKOUT / "docs/examples/site/site.yml").read_text())
+def run(site, *words, playbook=EXAMPLE / "site.yml", **guests):
+    shutil.copy(playbook, site.folder / "site.yml")
     settings = {"site_replication_schedule": "*/15", "site_replication_rate": 100}
     # Nothing may connect to a guest.
     settings["ansible_ssh_executable"] = "/bin/false"
     inventory = site.write("guests.json", {"site_guests": {"hosts": guests, "vars": settings}})
-    return site.run("-i", inventory, "site.yml", "--limit", "site_guests", environment=site.lab.environment)
+    return site.run("-i", inventory, "site.yml", *words, environment=site.lab.environment)
+
+
+def jobs(site):
+    return sorted((int(job["guest"]), job["target"]) for job in site.lab.api("/cluster/replication"))
+
+
+def copy_example(site, **guests):
+    """Copy the example, and describe the lab in it."""
+    shutil.copytree(EXAMPLE, site.folder, dirs_exist_ok=True)
+    site.write("inventory.yml", {"pve_nodes": {"hosts": site.hosts}, "site_guests": {"hosts": guests}})
+    file = site.folder / "group_vars/all/cluster.yml"
+    variables = yaml.safe_load(file.read_text()) | {"zfs_storage_standard": {"tank": {"pool": "tank"}}}
+    del variables["migration_network_network"]
+    file.write_text(yaml.safe_dump(variables))
 
 
 def test_a_typo_deletes_nothing_and_a_failing_guest_stops_no_other(site):
@@ -54,3 +74,97 @@ def test_no_guest_returns_to_a_drained_node(site):
     said = run(site, wiki={"site_node": "pve1", "site_replicas": []}, web={"site_node": "pve1", "site_replicas": []})
     assert said.code and "No guest is changed" in said, said.text
     assert site.lab.writes() == []
+
+
+def test_wrong_replicas_delete_nothing_and_roles_without_variables_are_skipped(site):
+    said = run(
+        site,
+        wiki={"site_node": "pve2", "site_replicas": ["pve2"]},
+        dns={"site_node": "pve1", "site_replicas": "pve2"},
+        web={"site_node": "pve1", "site_replicas": None},
+    )
+    assert "site_replicas of wiki only names its site_node" in said, said.text
+    assert all(f"Set site_node for {name}, and site_replicas as a list" in said for name in ("dns", "web")), said.text
+    assert site.lab.writes() == []
+
+
+def test_the_next_night_removes_the_copy_that_an_interrupted_night_has_left(tmp_path):
+    with running_lab(CLUSTER | {"nodes": ["pve1", "pve2", "pve3"]}, speed=60.0) as lab:
+        site = Site(lab, tmp_path)
+        plays = yaml.safe_load((EXAMPLE / "site.yml").read_text())
+        assert "pve.mobility.replication_job" in plays[-1]["tasks"].pop()
+        wiki = {"site_node": "pve2", "site_replicas": ["pve3"]}
+        ok(run(site, playbook=site.write("interrupted.yml", plays), wiki=wiki))
+        assert jobs(site) == [(100, "pve1"), (100, "pve3")]
+        said = ok(run(site, wiki=wiki))
+        assert jobs(site) == [(100, "pve3")]
+        assert "skipping: [wiki]" in said.partition("Remove the copy that the migration has left")[2]
+
+
+def test_a_copy_from_1_10_0_still_works_and_warns_of_the_last_replica(site):
+    old = CHECKOUT / "tests/releases/1.10.0/example_site.yml"
+    guests = {
+        "wiki": {"site_node": "pve2", "site_replicas": ["pve2"]},
+        "web": {"site_node": "pve2", "site_replicas": ["pve1"], "site_storage": "spare"},
+    }
+    network = site.write(
+        "network.yml", {"migration_network_network": "10.0.0.0/24", "migration_network_accept": ["network-corosync"]}
+    )
+    standard = site.write("standard.yml", {"zfs_storage_standard": {"tank": {"pool": "tank"}}})
+    said = ok(run(site, "-e", f"@{network}", "-e", f"@{standard}", playbook=old, **guests))
+    assert "100 wiki loses its last replica" in said
+    assert jobs(site) == [(102, "pve1")]
+    assert site.lab.api("/nodes/pve2/qemu/102/config")["scsi0"].startswith("spare:")
+
+
+def test_the_commands_of_the_page_work_in_the_folder_of_the_example(site):
+    copy_example(site, web={"site_node": "pve2", "site_replicas": ["pve1"]})
+    site.write("group_vars/all/connection.yml", {"pve_api_host": site.lab.info["hosts"]})
+    shutil.copy(site.lab.info["ca"], site.folder / "pve-root-ca.pem")
+    (site.folder / "password").write_text("example")
+    vault = {"ANSIBLE_VAULT_PASSWORD_FILE": "password"}
+    extend = "ansible-playbook -i inventory.yml pve.mobility.api_access -e features=ha"
+    cause = "has used the token mobility@pve!ansible"
+
+    said = site.type(extend.split(), vault)
+    assert all(words in said for words in ("refused the credentials", cause, "ANSIBLE_VARS_ENABLED=")), said.text
+
+    [script] = [
+        piece.text for piece in pieces(CHECKOUT / "docs/docsite/rst/nightly_playbook.rst") if piece.kind == "bash"
+    ]
+    script = script.replace(
+        "scp root@pve1.example.org:/etc/pve/pve-root-ca.pem .", f"cp {site.lab.info['ca']} pve-root-ca.pem"
+    )
+    ok(site.type(["sh", "-ec", script.replace("--ask-vault-pass", "")], vault))
+    assert {row["user"] for row in site.lab.writes() if row["path"].endswith("/migrate")} == {"mobility@pve!ansible"}
+
+    said = site.type(extend.split(), vault)
+    assert all(words in said for words in ("Permission is missing", cause, "ANSIBLE_VARS_ENABLED=")), said.text
+
+
+def test_the_printed_command_of_an_administrator_works_as_the_page_says(site):
+    ok(site.run("pve.mobility.api_access", "-e", "features=audit", "-e", "secret_file=secret"))
+    copy_example(site, web={"site_node": "pve2", "site_replicas": []})
+    site.write("group_vars/all/connection.yml", {"pve_api_host": site.lab.info["hosts"]})
+    site.write("group_vars/all/vault.yml", {"vault_pve_token_secret": (site.folder / "secret").read_text().strip()})
+    shutil.copy(site.lab.info["ca"], site.folder / "pve-root-ca.pem")
+    night = ["ansible-playbook", "-i", "inventory.yml", "site.yml", "--limit", "web"]
+    [command, *_] = re.findall(r"\[ERROR\].*As an administrator, run: (.*)", site.type(night).text)
+    ok(site.type(["sh", "-c", f"ANSIBLE_VARS_ENABLED= {command}"]))
+    ok(site.type(night))
+
+
+def test_without_the_files_of_the_token_the_play_logs_in_through_a_node(site):
+    copy_example(site, web={"site_node": "pve2", "site_replicas": [], "ansible_ssh_executable": "/bin/false"})
+    site.write("group_vars/all/connection.yml", {"pve_api_host": list(site.hosts)})
+    for name in ("token.yml", "vault.yml"):
+        (site.folder / "group_vars/all" / name).unlink()
+    ok(site.type(["ansible-playbook", "-i", "inventory.yml", "site.yml"]))
+    assert {row["user"] for row in site.lab.writes() if row["path"].endswith("/migrate")} == {"root@pam"}
+
+
+def test_a_cluster_with_one_lan_is_told_how_to_accept_it(site):
+    said = run(site, "-e", "migration_network_network=10.0.0.0/24")
+    assert said.code and "add network-corosync to migration_network_accept" in said.text.partition("fatal:")[2], (
+        said.text
+    )
