@@ -46,6 +46,8 @@ work:
     - C(state) is V(running), V(interrupted), V(waiting) (the last run has ended, and something is left), V(unreadable),
       or V(unknown) for an upgrade of an older version. A run that died elsewhere is V(running) for C(lease_s) seconds.
     - C(since) is a Unix time. C(cordoned) lists the nodes that take no guests. C(command) resumes or finishes the work.
+    - C(out_of_service) is true for an upgrade, a recovery and a drain. For a drain, it turns false when the node is
+      restored, or has all its guests back.
     - C(safeguards) names what has to be added to that command, such as V(proof) and V(after_drain).
   returned: success
   type: list
@@ -60,6 +62,7 @@ work:
       lease_s: 0
       step: drained
       cordoned: []
+      out_of_service: true
       away: [{vmid: 100, name: web, home: pve1, node: pve2, status: running}]
       stopped: [{vmid: 120, name: gpu, home: pve1, node: pve1, status: stopped}]
       flags: [{kind: maintenance, subject: pve1}]

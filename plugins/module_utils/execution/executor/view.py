@@ -116,12 +116,13 @@ class ClusterView:
     def current_nodes(self) -> tuple[Node, ...]:
         """Return the nodes with their cordons as they are now."""
         records = self.records.all(FRESH_S)
+        seen = self.seen()
         emptied_since_plan = {}
-        for work in summarize_unfinished_work(records):
+        for work in summarize_unfinished_work(records, seen):
             is_newer_than_plan = work.updated > self.planned_at > 0
             if work.emptied and is_newer_than_plan and work.subject not in self.planned_nodes:
                 emptied_since_plan[work.subject] = work.kind
-        return with_cordons(self.seen().nodes, emptied_since_plan | cordoned_nodes(records))
+        return with_cordons(seen.nodes, emptied_since_plan | cordoned_nodes(records))
 
     def around(self, arriving: Mapping[int, str], following: Mapping[int, str], others: MovesInFlight) -> MoveContext:
         """Return the context in which :func:`decide_move` judges a move.

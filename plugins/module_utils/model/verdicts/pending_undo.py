@@ -18,7 +18,7 @@ from ..records.record import (
     RULE_DISABLED,
     RecordedGuest,
     WorkRecord,
-    summarize_unfinished_work,
+    is_unfinished_work,
 )
 from ..state import ClusterState
 
@@ -69,7 +69,7 @@ def why_setting_is_held(records: Iterable[WorkRecord], kind: str, subjects: Coll
 
 def unfinished_work(records: Iterable[WorkRecord]) -> list[WorkRecord]:
     """Return the records of unfinished work, except moves to another cluster."""
-    return [record for record in records if record.kind != "remote" and summarize_unfinished_work([record])]
+    return [record for record in records if record.kind != "remote" and is_unfinished_work(record)]
 
 
 def owed_starts(own: WorkRecord, others: Iterable[WorkRecord]) -> frozenset[int]:
