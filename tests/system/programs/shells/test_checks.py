@@ -11,9 +11,11 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.di
     _mounts_command,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.huge_pages import read_free_pages
+from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.listing import run_listing
 from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.reservations import _list_zvols
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
 from ansible_collections.pve.mobility.plugins.module_utils.model.moves.discs import parse_disc_mounted, parse_tray_locks
+from ansible_collections.pve.mobility.plugins.module_utils.model.zfs.datasets import parse_datasets
 from tests.helpers.recovery_case import alive, datasets, vm
 from tests.integration.recovery.datasets import CONTAINER, sh
 
@@ -118,6 +120,14 @@ def test_a_repair_sets_one_volume_aside_and_deletes_another(start):
     (kept,) = (name for name in datasets(lab, "pve2") if name.startswith("kept-"))
     assert kept.endswith("vm-100-disk-0")
     assert all(disk.snapshots for name, disk in datasets(lab, "pve2").items() if name != kept)
+
+
+def test_the_shell_lists_the_snapshots_of_one_guest_or_of_all(start):
+    root = start(alive({100: vm(), 200: CONTAINER}, nodes=["pve1", "pve2"])).roots["pve1"]
+    host = ScriptHost("pve1", lambda script: Output(0, root.sh(script)))
+    for vmid, owners in ((100, {100}), (None, {100, 200})):
+        listed = parse_datasets("\n".join(output.text for output in run_listing(host, ["tank"], vmid)))
+        assert {item.owner for item in listed.values() if item.snapshots} == owners
 
 
 def test_the_shell_shows_reservations_and_huge_pages(start):
