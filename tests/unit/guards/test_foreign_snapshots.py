@@ -91,6 +91,14 @@ def test_a_replica_that_alone_keeps_snapshots_is_not_deleted(replica, original, 
             assert [said in warning for warning in guard(Mock(), VM, removed)] == ([True] if said else [])
 
 
+@pytest.mark.parametrize(("holder", "asked"), [(VM.vmid, [VM.vmid]), (None, [VM.vmid, None])])
+def test_the_volumes_of_other_guests_are_only_listed_for_snapshots_that_the_guest_lacks(holder, asked, monkeypatch):
+    list_datasets = Mock(side_effect=lambda _session, _node, _root, vmid: listed(SANOID) if vmid == holder else {})
+    monkeypatch.setattr(volume_gate, "list_datasets", list_datasets)
+    assert volume_gate._lacking_on_own_node(Mock(), VM, TANK.where, [DatasetSnapshot(SANOID, 1)]) == []
+    assert [call.args[-1] for call in list_datasets.call_args_list] == asked
+
+
 def test_without_a_shell_the_snapshots_of_a_replica_are_unknown_at_no_cost():
     session = Mock(host_of=None)
     (warning,) = volume_gate.require_replica_snapshots_unneeded(session, VM, job(disabled=True))
