@@ -7,6 +7,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from ..module_utils.common.quantity import format_short_list
+
 Row = Mapping[str, Any]
 
 
@@ -36,5 +38,12 @@ def result_of_host(node: str, upgraded: Mapping[str, Row], reported: Row) -> dic
         "after": own.get("after", ""),
         "nodes": list(upgraded),
         "remaining": reported.get("remaining", []),
-        "summary": reported.get("answer", "No node was upgraded."),
+        "summary": reported.get("answer") or _summary_without_report(upgraded),
     }
+
+
+def _summary_without_report(upgraded: Mapping[str, Row]) -> str:
+    """Return the summary of a run that has nothing to report. Only check mode counts nodes as upgraded then."""
+    if upgraded:
+        return f"Check mode: {format_short_list(list(upgraded))} would be upgraded."
+    return "No node was upgraded."

@@ -116,7 +116,8 @@ class User:
 
         :param variables: without the name of the role. None removes one of the example.
         """
-        plays = role_example(name)
+        # The first example of rolling_upgrade needs the files of its hooks.
+        plays = role_example(name, -1 if name == "rolling_upgrade" else 0)
         play = plays[0]
         # The test names its nodes, and each batch would work on them again.
         play.pop("serial", None)

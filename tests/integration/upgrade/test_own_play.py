@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The role in a play for the nodes: the example of its README, with the login through the inventory."""
+"""The role in a play for the nodes: the second example of its README, with the login through the inventory."""
 
 import re
 import subprocess
@@ -25,7 +25,7 @@ CLUSTER = {
     "guests": {vmid: {"node": node, "memory": "1G", "disk": "shared:1G"} for vmid, node in HOMES.items()},
 }
 README = (CHECKOUT / "roles/rolling_upgrade/README.md").read_text()
-(PLAY,) = yaml.safe_load(README.split("```")[1].removeprefix("yaml"))
+(PLAY,) = yaml.safe_load(README.split("```")[-2].removeprefix("yaml"))
 WHOLE_TURN = ("is next", "reboots", "was upgraded", "is back, rebooted: True")
 
 
@@ -100,6 +100,30 @@ def test_how_many_nodes_each_batch_plans(tmp_path, words, keywords, planned):
         said = ok(run(site, "--check", *words.split(), **keywords))
         assert list(map(int, re.findall(r"Rolling upgrade of (\d)", said))) == planned
         assert site.lab.writes() == []
+
+
+@pytest.mark.long
+def test_in_check_mode_the_summary_agrees_with_upgraded(tmp_path):
+    show = {"debug": {"msg": "{{ rolling_upgrade_result.upgraded }}: {{ rolling_upgrade_result.summary }}"}}
+    with site_in(tmp_path) as site:
+        said = ok(run(site, "--check", "--limit", "pve2", post_tasks=[show]))
+        assert "True: Check mode: pve2 would be upgraded." in said
+
+
+@pytest.mark.long
+def test_an_earlier_play_names_the_limit_that_finishes_a_later_one(tmp_path):
+    check = {"assert": {"that": "pve_node != 'pve2' or (playbook_dir ~ '/fixed') is file"}}
+    with site_in(tmp_path) as site:
+        wave = PLAY | {"vars": {"rolling_upgrade_after": site.write("check.yml", [check])}}
+        waves = site.write("waves.yml", [wave | {"hosts": "pve1"}, wave | {"hosts": "pve2,pve3"}])
+        state = {"XDG_STATE_HOME": str(tmp_path)}
+        assert site.run(waves, environment=state).code
+        (tmp_path / "fixed").touch()
+        refused = site.run(waves, environment=state)
+        assert refused.code and "--limit for pve2" in refused, refused.text
+        ok(site.run(waves, "--limit", "pve2", environment=state))
+        ok(site.run(waves, environment=state))
+        assert_finished(site)
 
 
 @pytest.mark.long

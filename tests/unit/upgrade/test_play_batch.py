@@ -22,7 +22,7 @@ def waits(steps):
 def test_an_upgrade_belongs_to_the_batch_of_its_node(step):
     assert not waits({"pve2": step})
     assert waits({"pve3": step})
-    with pytest.raises(Invalid):
+    with pytest.raises(Invalid, match="--limit for pve1"):
         waits({"pve1": step})
 
 
