@@ -157,7 +157,7 @@ options:
     default: false
   proof:
     description:
-      - What proves that the guest has booted. By default, the QEMU guest agent has to answer.
+      - The health check that shows that the guest has booted. By default, the QEMU guest agent has to answer.
       - An address with a port has to accept connections from the host of the task. This also works without the agent.
         In V({name}.example.org:22), C({name}) stands for the name of the VM.
       - A port alone has to be open in the guest, and any other value is a command that has to succeed in it.

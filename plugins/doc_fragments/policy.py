@@ -16,7 +16,6 @@ options:
       - Maximum number of simultaneous migrations; V(0) means no limit. Drains and upgrades count them for each node
         that guests leave. Guests return from several nodes, so also set O(parallel_target) to limit a return.
       - Guests with positive HA resource affinity migrate together. A group that exceeds a limit migrates alone.
-      - A resumed drain and a saved plan keep their limits, unless you give lower ones that are not the defaults.
     type: int
     default: 4
   parallel_target:
@@ -109,15 +108,17 @@ options:
     default: 15m
   proof:
     description:
-      - A health check that shows that a running guest works after it was migrated or started. Only then does it count
-        as done, also for O(max_down). V(HOST:PORT), such as V({name}.example.org:53), has to accept connections from
-        the controller.
-      - A port or a command is checked inside the guest. For VMs that needs the guest agent and
+      - A health check for each running guest. After its migration or start, the guest only counts as done, and as up
+        for O(max_down), when it has passed the check.
+      - With V(HOST:PORT), such as V({name}.example.org:53), the controller must be able to connect to that address.
+        C({name}) stands for the name of the guest.
+      - With a port alone, such as V(443), that port must be open inside the guest. Any other value is a command that
+        must succeed inside the guest. For both, a VM needs the guest agent, and a token needs
         C(VM.GuestAgent.Unrestricted) (the feature C(proof)).
-        Only a recovery and a rolling upgrade can do it in containers; other work refuses
-        to migrate them.
-      - It is read before the work too. A guest that fails then is reported, has nothing to prove afterwards, and counts
-        as down for O(max_down).
+      - Only a recovery and a rolling upgrade can check inside a container. With such a check, other tasks refuse to
+        migrate containers.
+      - The check also runs before the first migration. A guest that already fails it then is reported, and counts as
+        down for O(max_down). It need not pass the check afterwards.
       - By default, a migrated guest only has to run, and a recovered one is checked as in
         M(pve.mobility.failover_drill).
     type: str

@@ -54,8 +54,8 @@ options:
     default: []
   proof:
     description:
-      - What proves that a guest has booted, either a port on which it has to listen, or a command that has to succeed
-        in it. VMs need the guest agent for it.
+      - The health check that shows that a guest has booted. It is a port on which the guest has to listen, or a command
+        that has to succeed in it. VMs need the guest agent for it.
       - By default, the guest agent of a VM has to answer, and the services of a container have to be started
         (systemd, OpenRC or SysV init).
         A VM without the agent is watched for a minute, and reported as V(started).
@@ -129,7 +129,7 @@ guests:
       type: str
       sample: "booted on pve2 in 41 s: the guest agent answers"
     boot_s: {description: Seconds from the start until the health check passed., type: int, sample: 41}
-    proof: {description: What was observed., type: str, sample: the guest agent answers}
+    proof: {description: What the health check has observed., type: str, sample: the guest agent answers}
     problem: {description: What went wrong., type: str, sample: It has no replica on a node that is online.}
     age_s: {description: Age of the copy at the start of the drill in seconds., type: int, sample: 512}
     worst_age_s:

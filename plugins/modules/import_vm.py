@@ -116,7 +116,7 @@ problem:
   returned: success
   type: str
   sample: the guest agent does not answer
-proof: {description: What was observed., returned: success, type: str, sample: the guest agent answers}
+proof: {description: What the health check has observed., returned: success, type: str, sample: the guest agent answers}
 boot_s: {description: Seconds from the start until the health check passed., returned: success, type: int, sample: 41}
 vmid: {description: ID of the VM. Unknown in check mode., returned: success, type: int, sample: 104}
 name: {description: The name of the VM., returned: success, type: str, sample: billing-db}

@@ -139,7 +139,7 @@ guests:
       type: str
       sample: booted
     problem: {description: "Why it was not restored, or did not boot.", type: str, sample: null}
-    proof: {description: What was observed after the start., type: str, sample: the guest agent answers}
+    proof: {description: What the health check has observed., type: str, sample: the guest agent answers}
     boot_s: {description: Seconds from the start until the health check passed., type: int, sample: 41}
     result: {description: The state in words., type: str, sample: "150 wiki exists on pve1, and is left alone."}
 problems:

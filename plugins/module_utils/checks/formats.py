@@ -26,9 +26,7 @@ THIN_LOST = Kind(
     Severity.WARN,
     "map it to thin storage; after a live migration, trim inside the guest (discard=on for the disk)",
 )
-_TRIM = (
-    "trim inside the guest afterwards (in a cluster: trim=true, with discard=on for the disk), or migrate it offline"
-)
+_TRIM = "migrate it offline, or run fstrim in the guest afterwards, which needs discard=on for the disk"
 MAPPING_IGNORED = Kind(
     "mapping-ignored",
     Severity.WARN,

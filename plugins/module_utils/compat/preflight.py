@@ -27,8 +27,19 @@ def scope_of(options: Mapping[str, Any]) -> tuple[str, list[str]]:
         given = [name for name in names if options.get(name) and (name, options[name]) != ("mode", "auto")]
         if given and other != scope:
             hint = suggest_name(given[0], (name for name in _TAKES[scope] if not options.get(name)))
-            ignored.append(
-                f"{join_with_and(given)} {singular_or_plural(given)} for scope: {other}, and ignored with scope:"
-                f" {scope}.{hint}"
-            )
+            subject = f"{join_with_and(given)} {singular_or_plural(given)}"
+            if options["scope"]:
+                ignored.append(f"{subject} for scope: {other}, and ignored with scope: {scope}.{hint}")
+            else:
+                ignored.append(f"{subject} ignored: {_why_not_checked(other, options)}.{hint}")
     return scope, ignored
+
+
+def _why_not_checked(scope: str, options: Mapping[str, Any]) -> str:
+    """Return why the options do not imply a scope, for a user who has not set ``scope``."""
+    if scope == "move":
+        missing = [f"a {name}" for name in ("guest", "target") if not options[name]]
+        return f"preflight checks no migration without {join_with_and(missing)}"
+    if options["node"]:
+        return "with guest and target, preflight checks their migration, and no drain"
+    return "preflight checks no drain without a node"

@@ -89,8 +89,10 @@ def upgrade_lines(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
     """Lines and their colours (None: the terminal's own)."""
     if plan["nodes"]:
         yield f"{title(plan)}: {figures(plan)}", None
+    elif plan["moves"]:
+        yield f"Only migrations are left to do: {figures(plan)}", None
     else:
-        yield "No node will be upgraded" + (f": {figures(plan)}" if plan["moves"] else ""), None
+        yield "No node will be upgraded", None
     yield from software_lines(plan.get("software"))
     yield "", None
     yield from _step_lines(plan)

@@ -190,6 +190,7 @@ REFUSED: dict[str, tuple[dict[str, Any], type[MobilityError], str]] = {
     "a local disk elsewhere": ({"guest": 102, "target": "pve2"}, Unsupported, "scsi1 of 102 mixed is on lvm"),
     "unknown node": ({"replicas": ["pve1", "pve9"]}, NotFound, "no node pve9"),
     "unknown guest": ({"guest": 999, "target": "pve2"}, NotFound, "no guest 999"),
+    "time without quotes": ({"target": "pve2", "schedule": "1350"}, Invalid, "YAML reads 22:30 as the number 1350"),
     "nonsense": ({"target": "pve2", "schedule": "now and then"}, Invalid, "'now and then' is not a calendar event"),
     "a date that is over": ({"target": "pve2", "schedule": "2015-10-21 1:00"}, Invalid, "never runs"),
     "storage not on the target": ({"guest": 103, "target": "pve3"}, Blocked, "only12 is available only on pve1, pve2"),

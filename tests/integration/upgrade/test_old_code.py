@@ -44,7 +44,7 @@ def test_a_vm_returns_to_the_only_node_with_the_new_qemu(start):
 def test_only_the_vms_move_that_an_earlier_installation_has_left_behind(start):
     lab = cluster(start, guests=GUESTS | {111: VM | {"running": {"qemu": "10.1.2"}}})
     homes = places(lab)
-    assert "No node will be upgraded: 1 migration" in job(lab, check=True).succeed().text
+    assert "Only migrations are left to do: 1 migration" in job(lab, check=True).succeed().text
     assert job(lab).succeed().report["totals"]["nodes"] == 0
     assert (old_vms(lab), [vmid for vmid in homes if homes[vmid] != places(lab)[vmid]]) == ([], [111])
 

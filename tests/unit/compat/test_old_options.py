@@ -153,7 +153,14 @@ def test_handles_are_followed_for_a_while_and_to_the_end(lab):
         (
             {"node": "a", "target": "b"},
             "drain",
-            ["target is for scope: move, and ignored with scope: drain. Did you mean targets?"],
+            ["target is ignored: preflight checks no migration without a guest. Did you mean targets?"],
+        ),
+        ({"guest": "web"}, "cluster", ["guest is ignored: preflight checks no migration without a target."]),
+        ({"targets": ["pve2"]}, "cluster", ["targets is ignored: preflight checks no drain without a node."]),
+        (
+            {"guest": "web", "target": "pve2", "node": "pve1"},
+            "move",
+            ["node is ignored: with guest and target, preflight checks their migration, and no drain."],
         ),
     ],
 )
