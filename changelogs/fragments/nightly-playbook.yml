@@ -9,3 +9,4 @@ minor_changes:
 bugfixes:
   - docs - ``docs/examples/site`` deleted a guest's only replica if ``site_replicas`` only named its ``site_node``. It now refuses that.
     Update your copy of ``site.yml``.
+  - docs - ``docs/examples/site`` failed every night after a drained node was restored. It now only stops for work that is ``out_of_service``.

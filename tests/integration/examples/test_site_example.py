@@ -168,3 +168,11 @@ def test_a_cluster_with_one_lan_is_told_how_to_accept_it(site):
     assert said.code and "add network-corosync to migration_network_accept" in said.text.partition("fatal:")[2], (
         said.text
     )
+
+
+def test_guests_return_to_a_node_that_is_restored(site):
+    for state in ("drained", "restored"):
+        words = ("pve.mobility.evacuate_node", "-e", "node=pve1", "-e", f"state={state}")
+        ok(site.run(*words, environment={"XDG_STATE_HOME": str(site.folder)}))
+    ok(run(site, web={"site_node": "pve1", "site_replicas": []}))
+    assert site.lab.api("/nodes/pve1/qemu/102/status/current")["status"] == "running"
