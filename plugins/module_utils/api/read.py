@@ -9,10 +9,10 @@ from dataclasses import replace
 from typing import Any
 
 from ..common.ignoring import ignoring
-from ..common.propstring import parse_bool
 from ..model.cluster.condition import guest_status
 from ..model.cluster.resources import Guest
 from ..model.guests.guest_config import GuestConfig, parse_guest_config
+from ..model.ha.balancer import parse_exempt_guests
 from ..model.ha.ha_config import (
     HaResource,
     HaRule,
@@ -67,10 +67,9 @@ def ha_resources(session: Session) -> list[HaResource]:
     return [parse_ha_resource(row) for row in session.get("/cluster/ha/resources") or ()]
 
 
-def exempt_from_balancer(session: Session) -> set[int]:
+def exempt_from_balancer(session: Session) -> frozenset[int]:
     """Return the VMIDs of the HA resources with ``auto-rebalance=0``."""
-    rows = session.get("/cluster/ha/resources") or ()
-    return {parse_ha_resource(row).vmid for row in rows if not parse_bool(row.get("auto-rebalance"), default=True)}
+    return parse_exempt_guests(session.get("/cluster/ha/resources") or ())
 
 
 def ha_rules(session: Session) -> tuple[HaRule, ...]:

@@ -11,7 +11,9 @@ from typing import Any
 from ..api.errors import HOW_TO_GRANT, MobilityError, NotFound, PermissionDenied
 from ..api.session import Session
 from ..common.quantity import format_short_list
+from ..model.cluster.options import LimitRights
 from ..model.cluster.privileges import GUESTS, Lack, Need, needs_of
+from ..model.storage.storages import Storage
 
 ALSO = {
     "Datastore.Audit": ("Datastore.AllocateSpace",),
@@ -44,6 +46,11 @@ class Rights:
         if self.may(path, "Datastore.Allocate"):
             return True
         return self.may(path, "Datastore.Audit") and self.may(f"/vms/{vmid}", "VM.Config.Disk")
+
+    def over_limits(self, storages: Iterable[Storage]) -> LimitRights:
+        """Return the bandwidth limits of these storages and of the datacenter that the user may exceed."""
+        allowed = (storage.id for storage in storages if self.may(f"/storage/{storage.id}", "Datastore.Allocate"))
+        return LimitRights(frozenset(allowed), datacenter=self.may("/", "Sys.Modify"))
 
     def lacking(self, path: str, *privileges: str) -> str | None:
         """Return where none of the privileges is granted: the path, or a path below it with an entry of its own.

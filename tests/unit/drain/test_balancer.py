@@ -6,14 +6,13 @@ from dataclasses import replace
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest, Resources
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.model.ha.balancer import vms_kept_with_containers
 from ansible_collections.pve.mobility.plugins.module_utils.model.ha.ha_config import RESOURCES, HaRule
 from ansible_collections.pve.mobility.plugins.module_utils.planning.loans.balancer import (
     DrainStatus,
     reason_to_pause,
-    vms_kept_with_containers,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.planning.loans.surroundings import Surroundings
 
 VM = Guest(100, "qemu", "pve2", hastate="started")
 OTHER_VM = Guest(101, "qemu", "pve2", hastate="started")
@@ -55,5 +54,4 @@ def test_the_first_row_that_applies_wins(is_switching, is_in_mode, awaits_return
 def test_only_a_started_vm_with_a_started_container_can_be_rebooted(partners, exempt, at_risk):
     rule = HaRule("together", RESOURCES, tuple(guest.sid for guest in partners))
     guests = (*partners, Guest(102, "qemu", "pve2", hastate="started"))
-    now = Surroundings(Resources(guests, ()), frozenset(), rules=(rule,), exempt_from_balancer=frozenset(exempt))
-    assert [vm.vmid for vm in vms_kept_with_containers(now)] == at_risk
+    assert [vm.vmid for vm in vms_kept_with_containers(guests, [rule], exempt)] == at_risk

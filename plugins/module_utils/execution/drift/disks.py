@@ -123,7 +123,7 @@ class StorageRemovalSteps:
         step.needs = _required_allowances(departure)
         state = run.seen.found.state
         storages = filter(None, map(state.storage, (item.source, item.target)))
-        limit = lowest_limit("move", state.options, storages, run.options.get("bwlimit"))
+        limit = lowest_limit("move", state.options, storages, run.options.get("bwlimit"), state.limit_rights)
         cost = cost_of_copy(item.bytes, item.bytes if departure.stops else None, limit)
         step.seconds = cost.seconds
         step.downtime_s = cost.downtime_s

@@ -20,9 +20,9 @@ from ...common.ignoring import ignoring
 from ...common.propstring import parse_bool
 from ...common.quantity import join_with_and
 from ...model.cluster.datacenter import WantedOptions, current_options, format_property
+from ...model.ha.balancer import HOW_TO_EXEMPT, vms_kept_with_containers
 from ...model.records.record import BALANCER_OFF
 from ...model.software.release import parse_version
-from ...planning.loans.balancer import vms_kept_with_containers
 from ...planning.loans.loan import AUTO_REBALANCE, BALANCER_KEYS, Loan
 from ...planning.loans.surroundings import Surroundings
 from ...work.record import Records
@@ -76,12 +76,12 @@ def _advice(session: Session) -> str:
         now = with_partners(session, Surroundings(read_resources(session), online=frozenset()))
     except ApiError:
         return f"{advice} It is unknown whether it can reboot a VM."
-    labels = [vm.label for vm in vms_kept_with_containers(now)]
+    labels = [vm.label for vm in vms_kept_with_containers(now.seen.guests, now.rules, now.exempt_from_balancer)]
     if not labels:
         return advice
     return (
         f"{advice} It can reboot each VM that an HA rule keeps with a container: {join_with_and(labels)}. From Proxmox"
-        " VE 9.2 on, auto-rebalance=0 on the HA resource of such a VM prevents that for good."
+        f" VE 9.2 on, {HOW_TO_EXEMPT} prevents that for good."
     )
 
 

@@ -84,7 +84,7 @@ def with_partners(session: Session, now: Surroundings) -> Surroundings:
     """Return the surroundings with the guests that HA keeps together, and those that its balancer leaves alone."""
     rules = session.retry(partial(read.ha_rules, session))
     exempt = session.retry(partial(read.exempt_from_balancer, session))
-    return replace(now, rules=rules, exempt_from_balancer=frozenset(exempt))
+    return replace(now, rules=rules, exempt_from_balancer=exempt)
 
 
 def _is_migrating(session: Session, guest: Guest) -> bool:

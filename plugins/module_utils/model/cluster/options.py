@@ -43,6 +43,18 @@ class ClusterOptions:
         return sorted({item for item in (self.migration_network, self.replication_network) if item})
 
 
+@dataclass(frozen=True, slots=True)
+class LimitRights:
+    """The bandwidth limits that an account may exceed with the ``bwlimit`` of a request: those that it may change.
+
+    :ivar storages: the IDs of the storages on which it has ``Datastore.Allocate``.
+    :ivar datacenter: whether it has ``Sys.Modify`` on ``/``.
+    """
+
+    storages: frozenset[str] = frozenset()
+    datacenter: bool = False
+
+
 def parse_cluster_options(answer: Mapping[str, Any]) -> ClusterOptions:
     """Read ``GET /cluster/options``, which is only complete with Sys.Audit on ``/``."""
     found = current_options(answer)

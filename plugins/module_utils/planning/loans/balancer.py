@@ -6,8 +6,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from ...model.cluster.resources import Guest
-from ...model.ha.manager import MAY_START
+from ...model.ha.balancer import vms_kept_with_containers
 from ...model.records.record import BALANCER_OFF, EMPTIED, FAILBACK_OFF, RecordFlag, WorkRecord
 from .kinds import Objection
 from .loan import loans_of_kind
@@ -54,7 +53,8 @@ def status_of_drain(record: WorkRecord, now: Surroundings, *, is_running: bool) 
     borrowed = {loan.subject for loan in loans_of_kind(record, FAILBACK_OFF)}
     has_paused = bool(loans_of_kind(record, BALANCER_OFF))
     is_out_of_service = bool(record.cordoned) or RecordFlag(EMPTIED, node) in record.flags
-    away = (vm for vm in vms_kept_with_containers(now) if homes.get(vm.vmid, vm.node) != vm.node)
+    kept_vms = vms_kept_with_containers(now.seen.guests, now.rules, now.exempt_from_balancer)
+    away = (vm for vm in kept_vms if homes.get(vm.vmid, vm.node) != vm.node)
     at_risk = [vm.label for vm in away if borrowed & now.partner_group(vm.sid)]
     return DrainStatus(
         node,
@@ -63,16 +63,3 @@ def status_of_drain(record: WorkRecord, now: Surroundings, *, is_running: bool) 
         awaits_return=bool(borrowed) and (is_out_of_service or has_paused),
         guest_at_risk=next(iter(at_risk), ""),
     )
-
-
-def vms_kept_with_containers(now: Surroundings) -> list[Guest]:
-    """Return the VMs that the balancer can reboot. It relocates a container, and its partners in the same way."""
-    started = {guest.sid: guest for guest in now.seen.guests if guest.hastate in MAY_START}
-    found = []
-    for guest in started.values():
-        partners = [started[sid] for sid in now.partner_group(guest.sid) if sid in started]
-        has_container = any(partner.type == "lxc" for partner in partners)
-        is_exempt = any(partner.vmid in now.exempt_from_balancer for partner in partners)
-        if guest.type == "qemu" and has_container and not is_exempt:
-            found.append(guest)
-    return found

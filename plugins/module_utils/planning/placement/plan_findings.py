@@ -32,4 +32,4 @@ def limit_of_plan(plan: Plan, state: ClusterState, policy: Policy) -> str:
     storages = (storage for storage in state.storages if storage.id in names and not storage.shared)
     # The HA manager ignores the option.
     of_task = None if all(move.ha for move in plan.moves) else policy.judge.bwlimit or None
-    return lowest_limit("migration", state.options, storages, of_task).behind(plan.rate)
+    return lowest_limit("migration", state.options, storages, of_task, state.limit_rights).behind(plan.rate)
