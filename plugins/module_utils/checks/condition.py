@@ -94,10 +94,14 @@ def maybe_left_paused_finding(guest: Guest) -> Finding:
 
 def left_off_finding(guest: Guest) -> Finding:
     """Return the warning for a guest that a run has shut down, and that is still off."""
+    steps = f"start it there ({start_command(guest)})"
+    if guest.lock in MOVE_LOCKS:
+        # A copy that is in progress holds the same lock.
+        steps = f"first {stale_lock_remedy(guest, guest.lock)}. Then {steps}"
     return warn(
         "guest-left-off",
         f"{guest.label} was shut down by a run, and is still off on {guest.node}",
-        f"unless that run is still at work, start it there ({start_command(guest)}){_unlock_advice(guest)}",
+        f"unless that run is still at work, {steps}",
         guest=guest.vmid,
         node=guest.node,
     )

@@ -14,6 +14,7 @@ from tests.helpers.as_user import grant
 from tests.helpers.by_token import sh, succeeds, task
 from tests.helpers.client import Lab
 from tests.helpers.ha_rules import places, tasks
+from tests.helpers.recovery_case import STORAGES
 from tests.helpers.upgrade_job import Job
 from tests.helpers.wire import ACCESS, connected, scratch
 from tests.helpers.worker import run_task
@@ -205,3 +206,28 @@ def test_the_timeout_of_a_replication_job_names_its_rate():
 
 def test_a_limit_below_one_mebibyte_is_not_zero():
     assert [format_size(size) for size in (0, 100, 256 * 1024, 2**20)] == ["0 MiB", "1 KiB", "256 KiB", "1 MiB"]
+
+
+@pytest.mark.parametrize("call", CALLS)
+@pytest.mark.parametrize("features", [(), ("migrate", "drain", "move_disk", "stop")], ids=["root", "token"])
+@pytest.mark.parametrize(
+    "cluster", [{"datacenter": {"bwlimit": {"default": 100}}}, {"of_storage": {"bwlimit": "default=100"}}], ids=str
+)
+def test_a_higher_bwlimit_only_counts_for_an_account_that_may_exceed_the_limit(call, features, cluster):
+    module, given = CALLS[call]
+    lab = containers(**cluster)
+    result = task(lab, module, features=features, **given | {"bwlimit": "500M", "timeout": "10m"})
+    # The lab applies the limits by the privileges of the request.
+    is_slow = lab.now > 600
+    assert is_slow == any("100 KiB/s" in warning for warning in result["warnings"])
+    assert is_slow == bool(features)
+
+
+@pytest.mark.parametrize("options", [{}, {"sync_first": False}], ids=["before it", "as its first step"])
+def test_a_migration_that_times_out_behind_a_replication_job_names_the_rate(options):
+    disk = {"storage": "tank", "size": "100G", "used": "60G", "write_rate": "2M"}
+    job = {"last_sync": "8h", "schedule": "5:00", "rate": 10}
+    guests = {100: {"node": "pve1", "disks": {"scsi0": disk}, "replicate": {"pve2": job}}}
+    lab = Lab.from_dict({"nodes": ["pve1", "pve2", "pve3"], "storages": STORAGES, "guests": guests})
+    result = task(lab, "migrate", guest="100", target="pve2", timeout="10m", **options)
+    assert result["failure"]["kind"] == "timeout" and "100-0 limits its copy to 10 MB/s" in result["msg"]

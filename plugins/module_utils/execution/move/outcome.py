@@ -308,8 +308,9 @@ def handle_timeout(follower: MoveObserver, timeout: float, cancel: bool) -> None
     refused = _cancel_and_wait(follower) if cancel and moving.task is not None else ""
     if not cancel or moving.task is None or refused:
         where, facts = _locate_guest(follower, over=False)
+        rate = _describe_replication_rate(follower)
         raise TimedOut(
-            f"The migration of {moving.label} to {moving.target} did not end within {timeout:g} s. It continues;"
+            f"The migration of {moving.label} to {moving.target} did not end within {timeout:g} s.{rate} It continues;"
             f" run this again to resume, or raise timeout. {where}{refused}",
             task=moving.task,
             **facts,
@@ -319,13 +320,23 @@ def handle_timeout(follower: MoveObserver, timeout: float, cancel: bool) -> None
     ended = follower.landed or follower.verdict.state is MoveState.FAILED
     fate = " and was cancelled" if ended else ". It was told to cancel, but its end was not seen: run this again"
     where, facts = _locate_guest(follower, over=ended)
+    rate = _describe_replication_rate(follower)
     raise TimedOut(
-        f"The migration of {moving.label} to {moving.target} did not end within {timeout:g} s{fate}. {where}"
+        f"The migration of {moving.label} to {moving.target} did not end within {timeout:g} s{fate}.{rate} {where}"
         " To wait longer, raise timeout.",
         task=moving.task,
         log_tail=tasks.tail(follower.lines),
         **facts,
     )
+
+
+def _describe_replication_rate(follower: MoveObserver) -> str:
+    """Return a sentence on the limit of the replication job with which the migration copies disks, if it has one."""
+    moving = follower.moving
+    with ignoring(MobilityError):
+        jobs = read.replication_on(follower.session, moving.source, moving.vmid)
+        return "".join(job.describe_rate() for job in jobs if job.target == moving.target)
+    return ""
 
 
 def _locate_guest(follower: MoveObserver, over: bool = True) -> tuple[str, dict[str, Any]]:

@@ -60,6 +60,10 @@ class ReplicationJob:
         """Return these settings with the state that the guest's node reports."""
         return self if state is None else replace(state, skip_freeze=self.skip_freeze)
 
+    def describe_rate(self) -> str:
+        """Return a sentence on the job's limit, with a blank before it, for a timeout. Empty if it has none."""
+        return f" The rate of {self.id} limits its copy to {self.rate:g} MB/s." if self.rate else ""
+
     def moved(self, node: str) -> ReplicationJob:
         """Return the job after its guest has moved. A move to its target reverses it."""
         return replace(self, source=node, target=self.source if self.target == node else self.target)
