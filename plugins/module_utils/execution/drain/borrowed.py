@@ -8,7 +8,7 @@ from ...common.grouped import group_by_key
 from ...common.quantity import format_short_list, join_with_and, singular_or_plural
 from ...model.records.record import BALANCER_OFF, FAILBACK_OFF, RULE_DISABLED, WorkRecord
 from ...planning.loans.loan import loans_of
-from ...planning.loans.way_home import limits_that_keep_failback
+from ...planning.loans.way_home import failback_kept_by_limits
 
 
 def describe_borrowed(record: WorkRecord) -> list[str]:
@@ -24,6 +24,6 @@ def describe_borrowed(record: WorkRecord) -> list[str]:
     if not settings:
         return []
     until = "until you end the drain with state=returned"
-    if not limits_that_keep_failback(record):
+    if not failback_kept_by_limits(record):
         until += ", or with the module node_maintenance"
     return [f"The drain of {record.subject} has turned off {join_with_and(settings)}. That lasts {until}."]
