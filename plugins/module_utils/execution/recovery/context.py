@@ -166,7 +166,9 @@ class Recovery(Report):
         :raises Conflict: another run is at work, or has changed the record since the plan was made.
         """
         if self.lease is None:
-            lease = self.records.acquire(KIND, self.node, take_over=self.request.take_over)
+            lease = self.records.acquire(
+                KIND, self.node, take_over=self.request.take_over, options=self.request.repeated
+            )
             self.lease = self.stack.enter_context(lease)
             self.result.warnings += lease.warnings
             if _open_items(lease.record) != _open_items(self.record):

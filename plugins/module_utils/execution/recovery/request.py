@@ -14,6 +14,7 @@ from ...inputs.guests import parse_guests
 from ...planning.placement.policy import Policy
 from ..common_options import build_request, check_minimum, unique_names
 from ..move.policy import move_request_template, parse_move_policy
+from ..move.repeated import options_to_record
 from ..move.request import MoveRequest
 from ..replication.info import facts_by_host
 
@@ -23,6 +24,7 @@ class RecoveryRequest:
     """The options of the module ``recover_node``; durations in seconds.
 
     :ivar move: the options with which each guest is moved home.
+    :ivar repeated: the options that a printed command repeats.
     """
 
     node: str
@@ -47,6 +49,7 @@ class RecoveryRequest:
     take_over: bool = False
     policy: Policy = field(default_factory=Policy)
     move: MoveRequest = field(default_factory=lambda: MoveRequest("", ()))
+    repeated: Mapping[str, str] = field(default_factory=dict)
 
 
 def from_options(options: Mapping[str, Any]) -> RecoveryRequest:
@@ -69,4 +72,8 @@ def from_options(options: Mapping[str, Any]) -> RecoveryRequest:
     policy = parse_move_policy({**options, "accept": None}, parallel_in_all=True)
     move = replace(move_request_template(options, policy), targets=(node,))
     offsite = facts_by_host("offsite", options)
-    return build_request(RecoveryRequest, options, node=node, offsite=offsite, policy=policy, move=move, **lists)
+    state = options.get("state") or "recovered"
+    repeated = options_to_record("recovery", options, "" if state == "recovered" else state)
+    return build_request(
+        RecoveryRequest, options, node=node, offsite=offsite, policy=policy, move=move, repeated=repeated, **lists
+    )

@@ -11,6 +11,7 @@ from typing import Any
 
 from ...api.errors import ApiError, Invalid, Lost, MobilityError, TaskFailed
 from ...api.session import Session
+from ...common.ignoring import ignoring
 from ...common.quantity import and_more, format_short_list
 from ...common.spelling import match_ignoring_case
 from ...model.cluster.resources import Node, Resources
@@ -26,6 +27,7 @@ from ..guest.closing import close_run
 from ..loans.give_back import still_owed
 from ..loans.note import hand_over
 from ..locate import find_node
+from ..move.repeated import after_success
 from ..node.host import Host
 from ..node.last_seen import was_member
 from ..replication.read import check_rights
@@ -126,6 +128,7 @@ def _run_recovery(
             update_reminders(recovery)
             if not check:
                 _check_guests_at_end(recovery, ran={guest.vmid for guest in state.guests if guest.running})
+                _release_after_success(recovery)
         except MobilityError as error:
             if isinstance(error, ApiError | Lost) and jobs and request.state == "recovered" and node in state.offline:
                 error.message += f" Keep {node} off until this succeeds: replication may overwrite what it wrote last."
@@ -161,6 +164,14 @@ def _check_guests_at_end(recovery: Recovery, ran: Container[int]) -> None:
             rows[vmid].fail(describe_failed_guests([end]))
         elif end.sentence:
             rows[vmid].notes.append(end.sentence)
+
+
+def _release_after_success(recovery: Recovery) -> None:
+    """Keep the next printed command from repeating what only this run was to do, such as its choice of guests."""
+    if recovery.lease is None or recovery.result.as_dict(check=False)["problems"]:
+        return
+    with ignoring(MobilityError):
+        recovery.lease.release(options=after_success(recovery.lease.record))
 
 
 def _was_removed(session: Session, state: ClusterState, node: str) -> bool:

@@ -24,6 +24,7 @@ from ...planning.placement.plan import parse_plan
 from ...planning.upgrade.next_step import resumed_choices
 from ...planning.upgrade.progress import NodeProgress, Reboot, UpgradeProgress
 from ..executor.journal import Journal
+from ..move.repeated import options_to_record
 from ..move.safeguards import HOOKS
 from ..node.ceph import read_ceph_of
 from ..node.noout import CLUSTER
@@ -142,7 +143,9 @@ def acquire(task: UpgradeTask, found: UnfinishedUpgrade) -> UpgradeRun:
 
     :raises Conflict: another run has worked on the upgrade since it was found.
     """
-    lease = task.records.acquire(KIND, owner=task.owner, take_over=task.request.take_over)
+    # A later run takes max_down over with the other choices.
+    options = options_to_record(KIND, {**task.request.options, "max_down": None})
+    lease = task.records.acquire(KIND, owner=task.owner, take_over=task.request.take_over, options=options)
     progress, gone = found.progress, found.removed
     if lease.record.data != (found.record.data if found.record is not None else {}):
         if not (progress.open and lease.record.data.get("id") == progress.id):
