@@ -1,3 +1,4 @@
+---
 minor_changes:
   - replication_job, replication_info, migrate, preflight - a task about one guest lists only that guest's ZFS snapshots.
 bugfixes:
