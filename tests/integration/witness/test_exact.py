@@ -63,9 +63,9 @@ def test_what_differs_after_the_runs_have_parted_is_still_named():
 
 PLANTED = {
     "nothing": ("execution/drain/drain.py", "", "", ""),
-    "a changed message": ("execution/drain/result.py", '} migrated"', '} sent"', "[-migrated-]{+sent+}"),
+    "a changed message": ("execution/drain/result.py", '} migrated"', '} sent"', "[- migrated-]{+ sent+}"),
     "a lost warning": ("execution/drain/drain.py", "+= describe_borrowed(work.record)", "+= []", "gone: result warn"),
-    "a dropped parameter": ("execution/move/start.py", 'params["bwlimit"] = request.bwlimit', "pass", "[-bwlimit"),
+    "a dropped parameter": ("execution/move/start.py", 'params["bwlimit"] = request.bwlimit', "pass", "[- bwlimit="),
 }
 
 
