@@ -110,7 +110,8 @@ def test_node_maintenance_brings_the_guests_home(release):
 
 @pytest.mark.parametrize("limit", [{"max_down": {"dns": 1}}, {"proof": "true"}], ids=str)
 def test_node_maintenance_leaves_guests_with_a_budget_or_a_proof_to_the_return(limit):
-    lab = drained({vmid: {"tags": ["dns"], "agent": True} for vmid in (200, 201)}, options=limit)
+    guest = {"type": "ct", "tags": ["dns"]} if "max_down" in limit else {"agent": True}
+    lab = drained(dict.fromkeys((200, 201), guest), options=limit)
     warnings = end_mode(lab)["warnings"]
     lab.advance(300)
     assert without_failback(lab) == [200, 201] and "pve1" not in places(lab).values() and not is_in_maintenance(lab)

@@ -137,6 +137,7 @@ def test_a_move_only_hangs_if_nothing_is_copied_to_a_dead_target(change, offline
 def test_a_late_migration_is_only_cancelled_on_request(cancel, task, answer, over, said, monkeypatch):
     monkeypatch.setattr(outcome, "_cancel_and_wait", cancelling := Mock(return_value=answer))
     monkeypatch.setattr(outcome, "_locate_guest", lambda _move, over=True: ("Left behind." if over else "", {}))
+    monkeypatch.setattr(outcome, "_describe_replication_rate", lambda _move: "")
     move = Mock(over=over, lines=[], **{"moving.task": task})
     assert refuses(TimedOut, outcome.handle_timeout, move, 10, cancel, saying=said) == (not over)
     assert cancelling.called == (answer is not None)
@@ -189,5 +190,6 @@ def test_a_volume_that_others_use_is_not_deleted(change, found):
 def test_a_migration_is_only_called_cancelled_after_its_end(state, said, monkeypatch):
     monkeypatch.setattr(outcome, "_cancel_and_wait", lambda _move: "")
     monkeypatch.setattr(outcome, "_locate_guest", lambda _move, over: ("", {}))
+    monkeypatch.setattr(outcome, "_describe_replication_rate", lambda _move: "")
     move = Mock(over=False, landed=False, lines=[], **{"verdict.state": outcome.MoveState[state]})
     assert refuses(TimedOut, outcome.handle_timeout, move, 10, True, saying=said)
