@@ -68,6 +68,17 @@ def _checksum_of_stage():
     return hashlib.sha256(b"".join(sources)).hexdigest()[:12]
 
 
+def _file_of(folder, name):
+    return folder / f"{name.replace('/', '-')}.json"
+
+
+def save_outcome(folder, outcome):
+    folder.mkdir(parents=True, exist_ok=True)
+    draft = folder / f"draft-{os.getpid()}"
+    draft.write_text(outcome.as_json(), encoding="utf-8")
+    draft.replace(_file_of(folder, outcome.name))
+
+
 class Kept:
     """The outcomes of one commit, on the lab and the witness as they are now."""
 
@@ -75,23 +86,17 @@ class Kept:
         self.release, self.login = release, login
         self.folder = KEPT / _checksum_of_stage() / commit_of(release)[:12] / (login or "drawn")
 
-    def _file(self, name):
-        return self.folder / f"{name.replace('/', '-')}.json"
-
     def get(self, name):
         """Return the outcome of a run, or None if it has not been played."""
-        file = self._file(name)
+        file = _file_of(self.folder, name)
         return Outcome.from_json(file.read_text(encoding="utf-8")) if file.exists() else None
 
     def put(self, outcome):
-        self.folder.mkdir(parents=True, exist_ok=True)
-        draft = self.folder / f"draft-{os.getpid()}"
-        draft.write_text(outcome.as_json(), encoding="utf-8")
-        draft.replace(self._file(outcome.name))
+        save_outcome(self.folder, outcome)
 
     def complete(self, names):
         """Let another process play the runs that are not kept yet."""
-        if missing := [name for name in names if not self._file(name).exists()]:
+        if missing := [name for name in names if not _file_of(self.folder, name).exists()]:
             print(f"{self.release} has to play {len(missing)} runs", flush=True)
             login = [f"--login={self.login}"] if self.login else []
             _start(self.release, ["--runs", "--quiet", *login, *missing], None)

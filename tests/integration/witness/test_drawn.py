@@ -4,7 +4,7 @@
 
 import pytest
 
-from tests.integration.witness.found import DRAWN
+from tests.integration.witness.found import ALWAYS_COMPARED, DRAWN
 from tests.integration.witness.outcome import REFUSED, RIGHT, WRONG
 from tests.integration.witness.runs import WORK, play
 from tools.sample import sample
@@ -12,6 +12,7 @@ from tools.sample import sample
 pytestmark = [pytest.mark.own_lab, pytest.mark.always]
 
 FOUND = [(seed, work, "root") for seed, work in DRAWN]
+FOUND += [(int(name.partition("/")[0]), name.partition("/")[2], None) for name in ALWAYS_COMPARED]
 POSSIBLE = [(1, "migrate", None), (2, "migrate", None)]
 """Nothing stands in the way of these, although ``migrate`` is rightly refused on half of the clusters."""
 RUNS = list(dict.fromkeys([*FOUND, *POSSIBLE, *((seed, work, None) for seed in range(40) for work in WORK)]))

@@ -33,6 +33,7 @@ from tests.integration.witness import runs
 from tests.integration.witness.branches import leave
 from tests.integration.witness.controller import Controller
 from tests.integration.witness.events import END, PRINTED, REQUEST, RESULT, SSH, TASK, Event, save_events
+from tests.integration.witness.releases import save_outcome
 from tests.integration.witness.user import CORE, User
 
 FOLDER = "/FOLDER"
@@ -135,7 +136,7 @@ def without_chance(name, lab, folder):
 
 
 def record(name, run):
-    """Play a run, and return its events."""
+    """Play a run, and return its outcome and its events."""
     transcript = Transcript(run)
     with (
         tempfile.TemporaryDirectory(dir="/tmp") as folder,
@@ -145,7 +146,7 @@ def record(name, run):
         outcome = runs.finish(name, run)
     for key in ("verdict", "why", "is_finished", "shutdowns", "migrations", "places", "settings"):
         transcript.add_values(END, key, getattr(outcome, key))
-    return [event._replace(text=event.text.replace(folder, FOLDER)) for event in transcript.events]
+    return outcome, [event._replace(text=event.text.replace(folder, FOLDER)) for event in transcript.events]
 
 
 def record_all(names, folder, login=None):
@@ -176,7 +177,10 @@ def _load_collection():
 
 def _record_and_leave(name, drawn, folder, login):
     try:
-        save_events(folder, name, record(name, runs.prepare(name, drawn, login=login)))
+        outcome, events = record(name, runs.prepare(name, drawn, login=login))
+        # The comparison without --exact then need not play a commit again.
+        save_outcome(folder, outcome)
+        save_events(folder, name, events)
     except BaseException:  # noqa: BLE001 - a child must never return into the loop of its parent
         traceback.print_exc()
         leave(1)
