@@ -5,39 +5,25 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
-from dataclasses import replace
 from functools import partial
 
 from ...api.errors import ApiError, Blocked
-from ...checks.devices import FORCED
-from ...checks.media import CLOUDINIT_NAME
-from ...checks.nodes import CORDONED
-from ...checks.receiving_pool import HEADROOM
-from ...checks.replication import HELD
 from ...common.quantity import format_short_list, join_with_and, singular_or_plural
 from ...model.cluster.resources import Guest
-from ...model.ha.ha_config import partner_groups
-from ...model.records.record import cordoned_nodes
 from ...model.records.recovery import awaited_jobs, holding_recovery_node, unsaved_copies
 from ...model.replication.jobs import ReplicationJob
-from ...model.verdicts.pending_undo import deferred_returns
 from ...planning.loans.loan import held_jobs
-from ...work.report import SILENT
-from ..executor.batch import migrate_all
 from ..locate import read_resources
-from ..move.policy import resolve_placement
 from . import holds
 from .context import Recovery
 from .ha import give_back_to_ha
+from .homecoming import bring_guests_home
 from .receivers import WaitingReceivers
 from .replicas import await_copies
 from .reunion import move_guests_to_their_disks
 from .standstill import guests_failing_back, release_ha
-from .starts import Starter, owed_starts, run_inside, unsettled_starts
+from .starts import Starter, owed_starts, unsettled_starts
 from .takeover import removed_devices
-
-_ENDED_BY_RELEASE = frozenset(kind.id for kind in (HELD, CLOUDINIT_NAME, HEADROOM))
-"""Findings that only check mode sees, because it leaves the holds, the old disks and their reservations in place."""
 
 
 def reintegrate_node(run: Recovery) -> None:
@@ -50,14 +36,8 @@ def reintegrate_node(run: Recovery) -> None:
     online = {item.name for item in run.state.nodes if item.online}
     if node not in online:
         raise Blocked(f"{node} is not back yet. Run this again when it is online, or use state=retired if it is lost.")
-    marked = []
-    if run.record.settled:
-        marked = [job.id for job in run.state.replication_jobs if holding_recovery_node(job) == node]
-    if marked:
-        raise Blocked(
-            f"A recovery of {node} holds replication ({format_short_list(marked)}), but its record cannot be seen from"
-            " here. Run this with the token and on the controller that started it, or give it up with state=abandoned."
-        )
+    _require_record_of_holds(run)
+
     receivers = WaitingReceivers(run)
     receivers.end()
     recorded = not run.record.settled
@@ -66,13 +46,53 @@ def reintegrate_node(run: Recovery) -> None:
         run.result.headline = f"No recovery of {node} is recorded, so nothing is known to be held or away."
         return
     run.result.headline = f"{node} is back."
+    _start_owed_guests(run, receivers, chosen - misplaced)
+
+    recovered = list(filter(None, (run.state.guest(debt.vmid) for debt in run.record.away)))
+    away = _guests_away(run, recovered)
+    _require_not_running_twice(run, away)
+
+    resumed = holds.release(run, online)
+    going = [guest for guest in away if guest.vmid in chosen - misplaced]
+    waiting = _await_replication_home(run, going, resumed)
+    bring_guests_home(run, going, chosen, waiting)
+
+    _close_recovery(run, recovered, away, chosen)
+    _note_kept_datasets(run)
+    run.note_held_jobs()
+
+
+def _require_record_of_holds(run: Recovery) -> None:
+    """Refuse to go on if the comments of jobs show a recovery of the node, and there is no record of it."""
+    if not run.record.settled:
+        return
+    marked = [job.id for job in run.state.replication_jobs if holding_recovery_node(job) == run.node]
+    if marked:
+        raise Blocked(
+            f"A recovery of {run.node} holds replication ({format_short_list(marked)}), but its record cannot be seen"
+            " from here. Run this with the token and on the controller that started it, or give it up with"
+            " state=abandoned."
+        )
+
+
+def _start_owed_guests(run: Recovery, receivers: WaitingReceivers, vmids: frozenset[int]) -> None:
+    """Start those of the guests that an earlier run was to start, in their start order."""
     starter = Starter(run)
-    owed = receivers.safe_to_start(owed_starts(run, chosen - misplaced))
+    owed = receivers.safe_to_start(owed_starts(run, vmids))
     starter.start(sorted(owed, key=lambda item: item.turn))
     starter.finish()
-    guests = list(filter(None, (run.state.guest(debt.vmid) for debt in run.record.away)))
-    away = [guest for guest in guests if guest.node != node]
+
+
+def _guests_away(run: Recovery, recovered: Sequence[Guest]) -> list[Guest]:
+    """Return the recovered guests that are on other nodes, and those that HA's failback would bring to the node."""
+    away = [guest for guest in recovered if guest.node != run.node]
     away += [guest for guest in guests_failing_back(run) if guest.vmid not in run.record.homes]
+    return away
+
+
+def _require_not_running_twice(run: Recovery, away: Sequence[Guest]) -> None:
+    """Refuse to go on if a guest that belongs to another node still runs on the returned one."""
+    node = run.node
     twins = sorted(run.shell.running_on(node, (guest.vmid for guest in away if not guest.lock)))
     if twins:
         vmids = format_short_list([str(vmid) for vmid in twins])
@@ -80,48 +100,28 @@ def reintegrate_node(run: Recovery) -> None:
             f"{vmids} still {singular_or_plural(twins, 'runs', 'run')} on {node} too: it was never off. Reboot {node}"
             " now, check the disks on shared storage, and run this again."
         )
-    resumed = holds.release(run, online)
-    going = [guest for guest in away if guest.vmid in chosen - misplaced]
-    jobs = [job for guest in going for job in holds.jobs_of(run, guest) if job.target == node]
+
+
+def _await_replication_home(run: Recovery, going: Sequence[Guest], resumed: Sequence[ReplicationJob]) -> set[int]:
+    """Wait for new copies, and return the guests that have none, a held job to the node, or unsaved data on it."""
+    jobs = [job for guest in going for job in holds.jobs_of(run, guest) if job.target == run.node]
     held = {job.guest for job in jobs if job.id in held_jobs(run.record)}
-    unsaved = {copy.vmid for copy in unsaved_copies(run.record) if copy.node == node}
-    waiting = held | unsaved | _await_copies(run, [*resumed, *jobs])
-    resolved = resolve_placement(run.request.policy, run.state.guests, run.state.nodes, lenient=True)
-    kept_home = resolved.judge.placement.home
-    homeward = [guest for guest in going if run.request.move_home or guest.vmid in kept_home]
-    visitors = {debt.vmid: debt.home for debt in run.record.away if debt.home not in ("", node)}
-    homeward = [guest for guest in homeward if guest.vmid not in visitors]
-    for guest in going:
-        run.result.of(guest).state = "away"
-        if guest.vmid in visitors:
-            run.result.of(guest).notes.append(
-                f"its home is {visitors[guest.vmid]}; it was only on {node} for other work"
-            )
-    others = run.other_records()
-    obstacles = deferred_returns(run.state, {guest.vmid: node for guest in homeward}, others)
-    if work := cordoned_nodes(others).get(node):
-        why = f"{node} takes no guests during its {work}; finish that first (see pve.mobility.status)"
-        obstacles |= {guest.vmid: why for guest in homeward}
-    obstacles |= dict.fromkeys(waiting, f"replication to {node} has to work first")
-    for guest in homeward:
-        if guest.vmid in obstacles:
-            run.result.of(guest).problem = obstacles[guest.vmid]
-    ready = _without_held_partners(
-        run, [guest for guest in homeward if guest.vmid not in obstacles], chosen - obstacles.keys() - unsaved
-    )
-    leaders = _recovered_with_devices(run, ready)
-    _move_home(run, leaders, FORCED.id)
-    _move_home(run, [guest for guest in ready if guest not in leaders])
+    unsaved = {copy.vmid for copy in unsaved_copies(run.record) if copy.node == run.node}
+    without_copy = _await_copies(run, [*resumed, *jobs])
+    return held | unsaved | without_copy
+
+
+def _close_recovery(run: Recovery, recovered: Sequence[Guest], away: Sequence[Guest], chosen: frozenset[int]) -> None:
+    """Give back what was borrowed from HA, and keep in the record only what a later run has to do."""
     give_back_to_ha(run)
     left = {guest.vmid for guest in away if guest.vmid not in chosen or run.result.of(guest).problem}
     release_ha(run, is_finished=not left)
-    _warn_of_removed_devices(run, {guest.vmid for guest in guests})
+    _warn_of_removed_devices(run, {guest.vmid for guest in recovered})
+
     run.save(
         away=[debt for debt in run.record.away if debt.vmid in left],
         stopped=unsettled_starts(run) if run.request.start != "none" else (),
     )
-    _note_kept_datasets(run)
-    run.note_held_jobs()
 
 
 def _await_copies(run: Recovery, jobs: Sequence[ReplicationJob]) -> set[int]:
@@ -175,56 +175,3 @@ def _note_kept_datasets(run: Recovery) -> None:
         if run.check and any(row["beyond_bytes"] != 0 for row in with_successor):
             note += " With discard=all, only changes are sent, and that data is lost."
         run.result.notes.append(note)
-
-
-def _without_held_partners(run: Recovery, guests: Sequence[Guest], free: Collection[int]) -> list[Guest]:
-    """Return the guests whose HA partners may all go home too, and note why the others wait."""
-    together = partner_groups(run.state.ha_rules)
-    found = []
-    for guest in guests:
-        partners = filter(None, map(run.state.guest_of, sorted(together.get(guest.sid, ()))))
-        held = [one for one in partners if one.managed and one.node != run.node and one.vmid not in free]
-        if held:
-            run.result.of(guest).problem = f"HA would take {held[0].label} along, which is not to return yet"
-        else:
-            found.append(guest)
-    return found
-
-
-def _recovered_with_devices(run: Recovery, guests: Sequence[Guest]) -> list[Guest]:
-    """Return those of the guests and their partners that HA has recovered with devices of the node.
-
-    They lead the way home, because the consent to their migration does not cover a guest that HA takes along.
-    """
-    together = partner_groups(run.state.ha_rules)
-    sids = {sid for guest in guests for sid in together.get(guest.sid, [guest.sid])}
-    away = (guest for guest in run.state.guests if guest.sid in sids and guest.managed and guest.node != run.node)
-    by_ha = [guest for guest in away if guest.vmid not in run.record.homes]
-    stored = filter(None, (run.stored_guest(guest.vmid) for guest in by_ha))
-    with_devices = {item.guest.vmid for item in run.read_configs(stored) if item.config.devices}
-    return [guest for guest in by_ha if guest.vmid in with_devices]
-
-
-def _move_home(run: Recovery, guests: Sequence[Guest], *accepted: str) -> None:
-    if not guests:
-        return
-    request = replace(run.request.move, targets=(run.node,), timeout=run.request.timeout)
-    request = replace(request, proofs=replace(request.proofs, inside=partial(run_inside, run)))
-    # The cordon of this recovery only protects guests whose old disks are still in the way, and none of those moves.
-    accept = frozenset({CORDONED.id, *accepted})
-    request = replace(request, accept=accept | _ENDED_BY_RELEASE if run.check else accept)
-    if not run.check:
-        run.require_lease()
-    vmids = [str(guest.vmid) for guest in guests]
-    moves = migrate_all(
-        run.session, request, SILENT if run.check else run, vmids, run.request.policy, run.check, lenient=True
-    )
-    for guest, move in zip(guests, moves["guests"], strict=True):
-        row = run.result.of(guest)
-        if move.get("failed"):
-            row.problem = move["msg"].rstrip(".")
-            continue
-        row.state = "returning" if run.check else "home"
-        row.target, row.problem = run.node, None
-        if run.check and guest.type == "lxc" and guest.running:
-            row.notes.append("a container restarts when it migrates")
