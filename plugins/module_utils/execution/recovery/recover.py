@@ -9,7 +9,7 @@ So a guest that has left the node has disks of one time, and replication cannot 
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
 
 from ...api import read
@@ -20,6 +20,7 @@ from ...model.cluster.resources import Guest
 from ...model.moves.mapped_devices import wanted_device_counts
 from ...model.records.record import RecordedGuest, format_utc
 from ...model.records.recovery import recover_node_command, unsaved_copies
+from ...model.state import ClusterState
 from ...planning.loans.loan import held_jobs
 from ...planning.recovery.ha import stuck_manager_messages
 from ...planning.recovery.misplaced import Misplaced, with_guests_on
@@ -49,6 +50,24 @@ from .reunion import misplaced_from_dead_node, move_guests_to_their_disks
 from .standstill import describe_standstill, hold_ha_still
 from .starts import Starter, owed_starts, unsettled_starts
 from .takeover import may_take_over, take_over
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _GuestsToRescue:
+    """The guests that one pass of a recovery plans for.
+
+    :ivar items: those of the dead node, and the movable ones as if they were there.
+    :ivar movable: the misplaced guests that can be moved back to the dead node, by VMID.
+    :ivar fenced: the guests that need no proof that the node is off.
+    :ivar tried: the guests that are not to be started where they are.
+    :ivar state_before: the cluster with the misplaced guests where they really are.
+    """
+
+    items: Sequence[Casualty]
+    movable: Mapping[int, Misplaced]
+    fenced: set[int]
+    tried: Collection[int]
+    state_before: ClusterState
 
 
 def recover(run: Recovery) -> None:
@@ -175,47 +194,96 @@ def _rescue(
     :param misplaced: guests that HA has put on nodes without their disks.
     :param again: whether this run has tried the recorded starts already.
     """
-    node, before = run.node, run.state
-    movable = {one.guest.vmid: one for one in misplaced if not one.obstacle}
-    run.remember_places(one.guest for one in movable.values())
-    run.state = with_guests_on(before, list(movable.values()), node)
-    items = [*items, *(one.as_if_on(node) for one in movable.values())]
-    # HA has fenced the node before it took these guests.
-    fenced = {vmid for vmid, one in movable.items() if one.ha_state}
-    tried = run.selected_vmids() if again else {*run.result.guests, *(one.guest.vmid for one in misplaced)}
+    guests = _gather_guests(run, items, misplaced, again=again)
     receivers = WaitingReceivers(run)
-    rescues, owed = _plan_rescues(run, items, receivers.unsafe, tried)
-    _require_off_and_quorum(run, [rescue for rescue in rescues if rescue.guest.vmid not in fenced], owed)
+    rescues, owed = _plan_and_prove(run, guests, receivers)
     if run.request.fencing == "planned":
         if run.result.needs_proof:
             require_fit_to_fence(run, (rescue.target for rescue in rescues if rescue.state == "planned"))
         return rescues
-    # A node that is only cut off may still finish its stream. HA does not wait for that.
-    off = run.result.needs_proof or bool(run.request.powered_off)
-    spare = {item.guest.vmid for item in items if not (off or run.state.managed(item.guest))}
-    if receivers.end(spare=spare - fenced):
-        rescues, owed = _plan_rescues(run, items, receivers.unsafe, tried)
-        _require_off_and_quorum(run, [rescue for rescue in rescues if rescue.guest.vmid not in fenced], owed)
+
+    if receivers.end(spare=_guests_still_sent(run, guests)):
+        rescues, owed = _plan_and_prove(run, guests, receivers)
     _describe_misplaced(run, misplaced)
+    _carry_out_rescues(run, guests, rescues, owed, receivers)
+
+    # The command that restores a guest needs the node that has its configuration.
+    staying = {vmid: one.item for vmid, one in guests.movable.items()}
+    return [replace(rescue, item=staying.get(rescue.guest.vmid, rescue.item)) for rescue in rescues]
+
+
+def _gather_guests(
+    run: Recovery, items: Sequence[Casualty], misplaced: Sequence[Misplaced], *, again: bool
+) -> _GuestsToRescue:
+    """Return the guests to plan for. In ``run.state``, put the misplaced ones that can move on the dead node."""
+    before = run.state
+    movable = {one.guest.vmid: one for one in misplaced if not one.obstacle}
+    run.remember_places(one.guest for one in movable.values())
+    run.state = with_guests_on(before, list(movable.values()), run.node)
+    items = [*items, *(one.as_if_on(run.node) for one in movable.values())]
+
+    # HA has fenced the node before it took these guests.
+    fenced = {vmid for vmid, one in movable.items() if one.ha_state}
+    tried = run.selected_vmids() if again else {*run.result.guests, *(one.guest.vmid for one in misplaced)}
+    return _GuestsToRescue(items=items, movable=movable, fenced=fenced, tried=tried, state_before=before)
+
+
+def _plan_and_prove(
+    run: Recovery, guests: _GuestsToRescue, receivers: WaitingReceivers
+) -> tuple[list[Rescue], list[Casualty]]:
+    """Return the plans and the guests that only have to be started, with the node proven off if they need that."""
+    rescues, owed = _plan_rescues(run, guests.items, receivers.unsafe, guests.tried)
+    unfenced = [rescue for rescue in rescues if rescue.guest.vmid not in guests.fenced]
+    _require_off_and_quorum(run, unfenced, owed)
+    return rescues, owed
+
+
+def _guests_still_sent(run: Recovery, guests: _GuestsToRescue) -> set[int]:
+    """Return the guests whose disks the node may still be sending, so that their receivers must not be ended."""
+    # A node that is only cut off may still finish its stream. HA does not wait for that.
+    if run.result.needs_proof or run.request.powered_off:
+        return set()
+    unmanaged = {item.guest.vmid for item in guests.items if not run.state.managed(item.guest)}
+    return unmanaged - guests.fenced
+
+
+def _carry_out_rescues(
+    run: Recovery,
+    guests: _GuestsToRescue,
+    rescues: Sequence[Rescue],
+    owed: Sequence[Casualty],
+    receivers: WaitingReceivers,
+) -> None:
+    """Record the planned moves, hold replication, then move and start the guests.
+
+    :raises PermissionDenied: a hold was refused. The guests that need none are started first.
+    """
     planned = [rescue for rescue in rescues if rescue.state == "planned"]
-    _record_planned_moves(run, planned, [item for item in items if item.guest.vmid not in movable], owed)
-    refusal = _protect_old_data(run, rescues, movable) if node in run.state.offline else None
+    on_dead_node = [item for item in guests.items if item.guest.vmid not in guests.movable]
+    _record_planned_moves(run, planned, on_dead_node, owed)
+
+    refusal = None
+    if run.node in run.state.offline:
+        refusal = _protect_old_data(run, rescues, guests.movable)
     if refusal is not None:
         planned = [rescue for rescue in planned if not holds.holds_for(run, rescue)]
-    stuck = move_back_to_dead_node(
-        run, [movable[rescue.guest.vmid] for rescue in planned if rescue.guest.vmid in movable], before
-    )
-    stuck |= take_parked(run, planned)
-    planned = [rescue for rescue in planned if rescue.guest.vmid not in stuck]
+
+    planned = _free_for_takeover(run, guests, planned)
     _start_in_rounds(run, planned, receivers.safe_to_start(owed))
-    if node in run.state.offline:
-        _update_guest_locations(run, planned, with_jobs=bool(movable))
+
+    if run.node in run.state.offline:
+        _update_guest_locations(run, planned, with_jobs=bool(guests.movable))
     give_back_to_ha(run)
     if refusal is not None:
         raise refusal
-    # The command that restores a guest needs the node that has its configuration.
-    staying = {vmid: one.item for vmid, one in movable.items()}
-    return [replace(rescue, item=staying.get(rescue.guest.vmid, rescue.item)) for rescue in rescues]
+
+
+def _free_for_takeover(run: Recovery, guests: _GuestsToRescue, planned: Sequence[Rescue]) -> list[Rescue]:
+    """Move misplaced guests back to the dead node, and take parked ones from HA. Return the plans that can go on."""
+    misplaced = [guests.movable[rescue.guest.vmid] for rescue in planned if rescue.guest.vmid in guests.movable]
+    stuck = move_back_to_dead_node(run, misplaced, guests.state_before)
+    stuck |= take_parked(run, planned)
+    return [rescue for rescue in planned if rescue.guest.vmid not in stuck]
 
 
 def _protect_old_data(run: Recovery, rescues: Sequence[Rescue], movable: Collection[int]) -> PermissionDenied | None:
