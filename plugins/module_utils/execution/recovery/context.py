@@ -27,6 +27,7 @@ from ...model.records.record import (
     RecordedGuest,
     RecordFlag,
     WorkRecord,
+    format_utc,
 )
 from ...model.records.recovery import AWAITED, KIND, RecoveryPhase, is_retiring, unsaved_copies
 from ...model.state import ClusterState
@@ -218,6 +219,12 @@ class Recovery(Report):
         if set(record.stopped) & set(record.away) or any(flag.kind == FROM_HA for flag in record.flags):
             return RecoveryPhase.STARTING
         return RecoveryPhase.WAITING
+
+    def note_death(self, time: int | None) -> None:
+        """Set in the result until when the dead node has worked, from which the loss of each guest is counted."""
+        self.result.died_at = time
+        since = f"has been offline since {format_utc(time)}" if time else "is offline"
+        self.result.headline = f"{self.node} {since}."
 
     def note_held_jobs(self) -> None:
         """Add a note to the result about replication jobs that stay disabled."""

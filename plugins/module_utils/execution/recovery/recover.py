@@ -13,42 +13,36 @@ from dataclasses import dataclass, replace
 from functools import partial
 
 from ...api import read
-from ...api.errors import Blocked, Conflict, Lost, PermissionDenied
+from ...api.errors import Blocked, Conflict, PermissionDenied
 from ...common.grouped import group_by_key
-from ...common.quantity import format_count, format_short_list, format_size, join_with_and
+from ...common.quantity import format_count, format_short_list, join_with_and
 from ...model.cluster.resources import Guest
-from ...model.moves.mapped_devices import wanted_device_counts
-from ...model.records.record import RecordedGuest, format_utc
+from ...model.records.record import RecordedGuest
 from ...model.records.recovery import recover_node_command, unsaved_copies
 from ...model.state import ClusterState
 from ...planning.loans.loan import held_jobs
 from ...planning.recovery.ha import stuck_manager_messages
 from ...planning.recovery.misplaced import Misplaced, with_guests_on
-from ...planning.recovery.plan import Casualty, Rescue, RescuePlanner, RescuePolicy
+from ...planning.recovery.plan import Casualty, Rescue
 from ..guest.debts import debts_for_departures, make_debt
 from ..locate import read_resources
-from ..move.policy import resolve_placement
 from ..node.last_seen import died_at, were_running
 from ..power.in_order import start_in_turn
-from ..snapshot.huge_pages import with_huge_pages
-from ..snapshot.networks import with_network_evidence
 from . import holds
 from .backups import report_newest_backups
-from .clones import unused_clones
 from .context import Recovery, read_state
-from .details import with_details
 from .finder import DiskFinder
 from .ha import await_recovery, give_back_to_ha, report_places, will_recover
-from .live_moves import with_live_moves
 from .misplaced import guests_ha_may_misplace, move_back_to_dead_node
 from .other_holds import hold_for_ha, hold_for_others
 from .parked import find_parked, owed_by_upgrade, plan_without_ha, take_parked
 from .proof import require_fit_to_fence, require_off, require_quorum
 from .receivers import WaitingReceivers
 from .redundancy import restore_redundancy
+from .rescue_plans import plan_rescues
 from .reunion import misplaced_from_dead_node, move_guests_to_their_disks
 from .standstill import describe_standstill, hold_ha_still
-from .starts import Starter, owed_starts, unsettled_starts
+from .starts import Starter, unsettled_starts
 from .takeover import may_take_over, take_over
 
 
@@ -81,7 +75,7 @@ def recover(run: Recovery) -> None:
         _recover_while_online(run)
         return
     if dead:
-        _note_death(run, died_at(run.session, run.state, node))
+        run.note_death(died_at(run.session, run.state, node))
     else:
         result.headline = f"{node} is online again."
     result.failures += stuck_manager_messages(run.state)
@@ -121,13 +115,6 @@ def recover(run: Recovery) -> None:
     if dead and run.request.restore_redundancy:
         restore_redundancy(run)
     _note_next_steps(run)
-
-
-def _note_death(run: Recovery, time: int | None) -> None:
-    """Set in the result until when the dead node has worked, from which the loss of each guest is counted."""
-    run.result.died_at = time
-    since = f"has been offline since {format_utc(time)}" if time else "is offline"
-    run.result.headline = f"{run.node} {since}."
 
 
 def _fill_in_guest_names(run: Recovery, known: Sequence[Guest]) -> None:
@@ -232,7 +219,7 @@ def _plan_and_prove(
     run: Recovery, guests: _GuestsToRescue, receivers: WaitingReceivers
 ) -> tuple[list[Rescue], list[Casualty]]:
     """Return the plans and the guests that only have to be started, with the node proven off if they need that."""
-    rescues, owed = _plan_rescues(run, guests.items, receivers.unsafe, guests.tried)
+    rescues, owed = plan_rescues(run, guests.items, receivers.unsafe, guests.tried)
     unfenced = [rescue for rescue in rescues if rescue.guest.vmid not in guests.fenced]
     _require_off_and_quorum(run, unfenced, owed)
     return rescues, owed
@@ -332,85 +319,6 @@ def _require_off_and_quorum(run: Recovery, rescues: Sequence[Rescue], owed: Sequ
         require_quorum(run)
 
 
-def _plan_rescues(
-    run: Recovery, items: Sequence[Casualty], unsafe: Mapping[str, str], tried: Collection[int]
-) -> tuple[list[Rescue], list[Casualty]]:
-    """Return a recovery plan for each guest, and the guests that only have to be started.
-
-    :param unsafe: nodes to avoid, with the reason.
-    :param tried: guests that are not to be started where they are.
-    """
-    named = {item.guest.vmid: item.guest for item in items}
-    for vmid in named:
-        run.result.guests.pop(vmid, None)
-    run.state = replace(run.state, guests=tuple(named.get(one.vmid, one) for one in run.state.guests))
-    state = run.state
-    chosen = run.selected_vmids()
-    owed = owed_starts(run, chosen.difference(tried))
-    holders = {name for vmid in named for job in state.jobs_of(vmid) for name in (job.source, job.target)}
-    # A cloud-init drive may have to be created on any node.
-    everywhere = any(disk.volid.endswith("-cloudinit") for item in items for disk in item.config.disks)
-    datasets, unread = {}, dict(unsafe)
-    for name in (node.name for node in state.nodes if node.online and (everywhere or node.name in holders)):
-        try:
-            detailed = with_details(run.shell, name, run.shell.datasets(state, name), named)
-            datasets[name] = with_live_moves(run, name, detailed, (item.config for item in items))
-        except Lost as error:
-            unread[name] = error.message.rstrip(".")
-    sent = [disk.replicated_at for there in datasets.values() for disk in there.values() if disk.owner in named]
-    if run.result.died_at and max(sent, default=0) > run.result.died_at:
-        # The node has come back briefly, and has only replicated some guests.
-        _note_death(run, max(sent))
-    starting = {item.guest.vmid: replace(item.guest, status="running") for item in (*owed, *_waiting_for_quorum(run))}
-    request = run.request
-    if any(wanted_device_counts(item.config) for item in items):
-        # The VMs of the other nodes may hold the mapped devices.
-        state = replace(state, guest_configs=read_state(run.session, "guest_configs").guest_configs)
-    bridges = {nic.bridge for item in items for nic in item.config.nics if nic.bridge}
-    state = with_network_evidence(run.session, state, bridges=bridges)
-    to_start = [replace(item.guest, status="running") for item in items if item.start]
-    state = replace(
-        state, node_facts=with_huge_pages(run.session, state.node_facts, to_start, (item.config for item in items))
-    )
-    placement = resolve_placement(request.policy, state.guests, state.nodes, lenient=True).judge.placement
-    planner = RescuePlanner(
-        state=replace(state, guests=tuple(starting.get(guest.vmid, guest) for guest in state.guests)),
-        datasets=datasets,
-        unread=unread,
-        unused_clones={
-            name: unused_clones(run, name, there, (disk for disk in there.values() if disk.owner in named))
-            for name, there in datasets.items()
-        },
-        policy=RescuePolicy(
-            to=request.to,
-            accept=frozenset(request.accept),
-            discard=run.vmids_to_discard(),
-            old_copy=run.vmids_accepting_old_copy(),
-            placement=placement,
-        ),
-        died_at=run.result.died_at or state.collected_at,
-    )
-    rescues = planner.plan(items, chosen)
-    for rescue in rescues:
-        _add_plan_to_result(run, rescue)
-        for name in rescue.against:
-            run.result.warnings.append(
-                f"{rescue.guest.label} is on {rescue.target}, against the placement rule '{name}'."
-            )
-    return rescues, owed
-
-
-def _waiting_for_quorum(run: Recovery) -> list[Casualty]:
-    """Return the stopped guests with onboot that will start as soon as there is a quorum.
-
-    A node that has booted without a quorum starts its own guests when it gets one, and they need memory.
-    """
-    if run.state.quorate is not False:
-        return []
-    stopped = (guest for guest in run.state.guests if guest.node not in run.state.offline and not guest.running)
-    return [item for item in run.read_configs(stopped) if item.config.onboot]
-
-
 def _decide_starts(run: Recovery, items: Sequence[Casualty], rebooting: Collection[int]) -> list[Casualty]:
     """Return the guests with whether each was running and whether it is to be started.
 
@@ -428,43 +336,6 @@ def _decide_starts(run: Recovery, items: Sequence[Casualty], rebooting: Collecti
         start = {"auto": missed, "all": not item.config.template, "none": False}[run.request.start]
         found.append(replace(item, ran=bool(ran), missed=missed, start=start))
     return found
-
-
-def _add_plan_to_result(run: Recovery, rescue: Rescue) -> None:
-    """Fill in a guest's row of the result from its plan: target, age of its data, and notes."""
-    row = run.result.of(rescue.guest)
-    hook = rescue.item.config.hookscript
-    row.state, row.problem, row.start = rescue.state, rescue.problem, rescue.item.start
-    if rescue.target:
-        row.target = rescue.target
-        row.missing = list(rescue.missing)
-        row.data, row.loss_s = "shared", 0
-    if rescue.snapshot is not None:
-        end = min(filter(None, (run.result.died_at, run.state.collected_at)), default=0)
-        row.data, row.data_time = "replica", rescue.snapshot.time
-        row.loss_s = max(1, end - row.data_time) if end else None
-    if rescue.state != "planned":
-        return
-    if rescue.stale_lock:
-        verb = "would be" if run.check else "is"
-        row.notes.append(f"its stale lock ({rescue.stale_lock}) {verb} removed")
-    elif rescue.item.elsewhere:
-        row.notes.append("it stays locked (migrate), because it may run in another cluster")
-    if any(step.size for step in rescue.keep) and run.check:
-        size = format_size(sum(step.size for step in rescue.keep))
-        row.notes.append(
-            f"it waits for a copy of {size}, which keeps newer but incomplete data; discard={row.vmid} skips it"
-        )
-    if rescue.left_at:
-        row.notes.append(
-            f"it also has what it wrote until it left {rescue.target} live, at {format_utc(rescue.left_at)}"
-        )
-    if rescue.newer_on:
-        row.notes.append(
-            f"{join_with_and(rescue.newer_on)} may have newer data of it, so replication to there is held too"
-        )
-    if hook and run.check:
-        row.notes.append(f"it only starts if {rescue.target} has its hook script {hook}")
 
 
 def _record_planned_moves(
