@@ -146,7 +146,7 @@ STEPS = {
         proof="The node is in ``powered_off`` or was fenced, answers neither ping nor SSH, and has not joined again. A"
         " copy that is far too old has to be accepted for each guest.",
         places=(
-            "execution/recovery/recover.py:_move_to_target stop unlock",
+            "execution/recovery/rescue.py:_move_to_target stop unlock",
             "execution/recovery/takeover.py:takeover_command rm unlock",
             "execution/recovery/starts.py:_give_back rm",
         ),

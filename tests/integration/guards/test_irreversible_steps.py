@@ -192,7 +192,7 @@ def a_healthy_node_loses_its_power(proof):
 
 @case("fence")
 def the_power_is_cut_although_no_recovery_can_follow(proof):
-    proof.answers("execution.recovery.recover.require_fit_to_fence")
+    proof.answers("execution.recovery.rescue.require_fit_to_fence")
     lab = fencing.split("pve1")
     with refusable:
         fencing.playbook(lab, "pve1", shell="pve1")
@@ -212,7 +212,7 @@ def one_node_gets_a_quorum_while_another_may_run(proof):
 
 @case("take-guest")
 def a_guest_runs_twice(proof):
-    proof.answers("execution.recovery.recover.require_off")
+    proof.answers("execution.recovery.rescue.require_off")
     lab = alive({100: vm()})
     lab.cluster.leave(lab.cluster.nodes["pve1"])
     lab.advance(20)
