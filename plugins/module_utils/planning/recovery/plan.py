@@ -161,6 +161,26 @@ def is_shared(state: ClusterState, disk: Disk) -> bool:
     return storage.shared if storage is not None else disk.shared
 
 
+def _copies_of_one_time(copies: dict[str, Dataset]) -> tuple[dict[str, Dataset], DatasetSnapshot | None]:
+    """Return the copies from which a guest can start, and their newest common snapshot; None if they have none."""
+    if not copies:
+        return copies, None
+    snapshot = newest_common_snapshot(list(copies.values()))
+    if snapshot is not None:
+        return copies, snapshot
+
+    # The interrupted run was the first for a new disk. The older disks are complete without it.
+    oldest = min(copies.values(), key=lambda dataset: min(taken.time for taken in dataset.snapshots if taken.time))
+    older = {key: dataset for key, dataset in copies.items() if newest_common_snapshot([oldest, dataset])}
+    return older, newest_common_snapshot(list(older.values()))
+
+
+def _lacks_all_system_disks(data: Sequence[Disk], lacking: Sequence[str]) -> bool:
+    """Return whether a guest has disks that may hold its system, and all of them are among the lacking keys."""
+    system = {disk.key for disk in data if disk.kind in (DiskKind.DISK, DiskKind.DEVICE, DiskKind.ROOTFS)}
+    return bool(system) and system <= set(lacking)
+
+
 @dataclass(slots=True, kw_only=True)
 class RescuePlanner:
     """Plans on which node and from which data each guest of a dead node starts.
@@ -349,44 +369,53 @@ class RescuePlanner:
 
     def _rescue_on_node(self, item: Casualty, node: str, data: Sequence[Disk], *, copied: bool) -> Rescue | None:
         """Return the plan for starting a guest on one node; None if that has no usable system disk."""
-        state, config = self.state, item.config
-        node_datasets = self.datasets.get(node, {})
-        local = [disk for disk in data if not is_shared(state, disk)]
-        copies = self._copies(item, node, local) if copied and node in self.datasets else {}
-        snapshot = newest_common_snapshot(list(copies.values())) if copies else None
+        config = item.config
+        local = [disk for disk in data if not is_shared(self.state, disk)]
+        copies: dict[str, Dataset] = {}
+        if copied and node in self.datasets:
+            copies = self._copies(item, node, local)
+        copies, snapshot = _copies_of_one_time(copies)
         if copies and snapshot is None:
-            # The interrupted run was the first for a new disk. The older disks are complete without it.
-            oldest = min(
-                copies.values(), key=lambda dataset: min(taken.time for taken in dataset.snapshots if taken.time)
-            )
-            copies = {key: dataset for key, dataset in copies.items() if newest_common_snapshot([oldest, dataset])}
-            snapshot = newest_common_snapshot(list(copies.values()))
-        lacking = [disk.key for disk in local if disk.key not in copies]
-        system = {disk.key for disk in data if disk.kind in (DiskKind.DISK, DiskKind.DEVICE, DiskKind.ROOTFS)}
-        if (system and system <= set(lacking)) or (copies and snapshot is None):
             return None
-        if config.lock == "suspending" and config.disk("vmstate") and "vmstate" not in lacking:
-            lacking.append("vmstate")
-        media = [
-            disk.key
-            for disk in config.disks
-            if disk.kind is DiskKind.CDROM and not disk.empty and not is_shared(state, disk)
-        ]
-        drives = (dataset_of(state, disk.volid) for disk in config.disks if disk.kind is DiskKind.CLOUDINIT)
-        discard = config.vmid in self.policy.discard
+
+        lacking = [disk.key for disk in local if disk.key not in copies]
+        if _lacks_all_system_disks(data, lacking):
+            return None
+
+        steps = []
+        if snapshot:
+            discard = config.vmid in self.policy.discard
+            for disk in copies.values():
+                steps.append(plan_rollback(disk, snapshot.name, self.datasets[node], discard=discard))
         return Rescue(
             item=item,
             state="planned",
             target=node,
             snapshot=snapshot,
-            steps=tuple(
-                plan_rollback(disk, snapshot.name, node_datasets, discard=discard)
-                for disk in copies.values()
-                if snapshot
-            ),
-            missing=(*lacking, *self._missing_devices(config, node), *media),
-            create=tuple(name for name in drives if name and name not in node_datasets),
+            steps=tuple(steps),
+            missing=self._keys_to_do_without(config, node, lacking),
+            create=self._cloudinit_drives_to_create(config, node),
         )
+
+    def _keys_to_do_without(self, config: GuestConfig, node: str, lacking: Sequence[str]) -> tuple[str, ...]:
+        """Return the keys of the disks, saved memory, devices and local ISOs that a guest cannot have on a node.
+
+        :param lacking: the disks of which the node has no copy.
+        """
+        keys = list(lacking)
+        if config.lock == "suspending" and config.disk("vmstate") and "vmstate" not in lacking:
+            keys.append("vmstate")
+        keys += self._missing_devices(config, node)
+        for disk in config.disks:
+            if disk.kind is DiskKind.CDROM and not disk.empty and not is_shared(self.state, disk):
+                keys.append(disk.key)
+        return tuple(keys)
+
+    def _cloudinit_drives_to_create(self, config: GuestConfig, node: str) -> tuple[str, ...]:
+        """Return the datasets of a guest's cloud-init drives that a node does not have."""
+        existing = self.datasets.get(node, {})
+        drives = [dataset_of(self.state, disk.volid) for disk in config.disks if disk.kind is DiskKind.CLOUDINIT]
+        return tuple(name for name in drives if name and name not in existing)
 
     def _replica(self, item: Casualty, node: str) -> Replica:
         """Return the state of a guest's replica on a node, judged by its datasets.
