@@ -150,6 +150,20 @@ class RescuePolicy:
     placement: Placement = field(default_factory=Placement)
 
 
+@dataclass(slots=True)
+class _RescueOffers:
+    """What the surviving nodes offer to one guest.
+
+    :ivar offers: a plan for each node that can take the guest.
+    :ivar reasons: why other nodes cannot take guests.
+    :ivar times: the time of each node's copy, also of those that cannot take guests.
+    """
+
+    offers: list[Rescue] = field(default_factory=list)
+    reasons: list[str] = field(default_factory=list)
+    times: dict[str, int] = field(default_factory=dict)
+
+
 def _resources_to_start(item: Casualty) -> ResourceNeed:
     """Return the memory and devices that a guest needs; nothing if it is not started."""
     return ResourceNeed.to_start(item.guest, item.config) if item.start else ResourceNeed()
@@ -179,6 +193,26 @@ def _lacks_all_system_disks(data: Sequence[Disk], lacking: Sequence[str]) -> boo
     """Return whether a guest has disks that may hold its system, and all of them are among the lacking keys."""
     system = {disk.key for disk in data if disk.kind in (DiskKind.DISK, DiskKind.DEVICE, DiskKind.ROOTFS)}
     return bool(system) and system <= set(lacking)
+
+
+def _rescue_without_target(item: Casualty, holders: set[str], reasons: Sequence[str]) -> Rescue:
+    """Return the plan for a guest that no node can take: blocked if nodes are unavailable, otherwise without a copy."""
+    if reasons:
+        return Rescue(item=item, state="blocked", problem=format_short_clauses(reasons))
+    if holders:
+        nodes = join_with_and(sorted(holders, key=natural_sort_key))
+        return Rescue(item=item, state="no_copy", problem=f"the copy on {nodes} is not complete")
+    return Rescue(item=item, state="no_copy", problem="it has no replica")
+
+
+def _blocked_rescue(offers: Sequence[Rescue], problems: Sequence[str], reasons: Sequence[str]) -> Rescue:
+    """Return the first offer as blocked, with its problem and the reasons why other nodes are unavailable."""
+    problem = format_short_clauses([problems[0], *reasons])
+    # The operator may prefer an older copy to the risks of the best one.
+    older = [text for offer, text in zip(offers[1:], problems[1:], strict=True) if offer.too_old]
+    if older:
+        problem += f"; {older[0]}"
+    return replace(offers[0], state="blocked", problem=problem)
 
 
 @dataclass(slots=True, kw_only=True)
@@ -273,62 +307,66 @@ class RescuePlanner:
 
     def _best_rescue(self, item: Casualty, starts: Starts, ledger: Ledger) -> Rescue:
         """Return the plan for a guest on its best target, or one that says why it cannot be recovered."""
-        guest = item.guest
-        need = _resources_to_start(item)
-        data = [disk for disk in item.config.disks if disk.kind not in _NO_DATA]
         if item.config.lock in _UNFINISHED:
             return Rescue(item=item, state="no_copy", problem=f"it was being {_UNFINISHED[item.config.lock]}")
         if item.elsewhere and "moved-away" not in self.policy.accept:
             problem = "it is locked (migrate), and may run in another cluster (only if it does not: accept=moved-away)"
             return Rescue(item=item, state="blocked", problem=problem)
+
+        data = [disk for disk in item.config.disks if disk.kind not in _NO_DATA]
         # Only the guest's own node carries out a removal, so the copy of a job that is marked for it is still there.
-        jobs = self.state.jobs_of(guest.vmid)
-        holders = {name for job in jobs for name in (job.source, job.target)} - {"", guest.node}
-        offers, reasons, times = [], [], {}
+        jobs = self.state.jobs_of(item.guest.vmid)
+        holders = {name for job in jobs for name in (job.source, job.target)} - {"", item.guest.node}
+        found = self._collect_offers(item, data, holders)
+        if not found.offers:
+            return _rescue_without_target(item, holders, found.reasons)
+
+        offers = self._best_first(found, _resources_to_start(item), ledger)
+        problems = []
+        for offer in offers:
+            problem = "; ".join(self._obstacles(offer, data, starts, ledger))
+            if not problem:
+                return self._with_consequences(offer, holders)
+            problems.append(problem)
+        return _blocked_rescue(offers, problems, found.reasons)
+
+    def _collect_offers(self, item: Casualty, data: Sequence[Disk], holders: set[str]) -> _RescueOffers:
+        """Return what each node offers that has a replica of the guest, or that may do without one."""
+        may_do_without = not data or any(is_shared(self.state, disk) for disk in data)
+        found = _RescueOffers()
         for node in self.state.nodes:
-            useful = node.name in holders or not data or any(is_shared(self.state, disk) for disk in data)
-            if node.name == guest.node or not useful:
+            copied = node.name in holders
+            if node.name == item.guest.node or not (copied or may_do_without):
                 continue
-            offer = self._rescue_on_node(item, node.name, data, copied=node.name in holders)
+            offer = self._rescue_on_node(item, node.name, data, copied=copied)
             if offer is not None and offer.snapshot is not None:
-                times[node.name] = offer.snapshot.time
+                found.times[node.name] = offer.snapshot.time
             if why := self._why_node_unavailable(node):
-                reasons.append(why)
+                found.reasons.append(why)
             elif offer is not None:
-                offers.append(offer)
-        if not offers:
-            absent = (
-                f"the copy on {join_with_and(sorted(holders, key=natural_sort_key))} is not complete"
-                if holders
-                else "it has no replica"
-            )
-            return Rescue(
-                item=item, state="blocked" if reasons else "no_copy", problem=format_short_clauses(reasons) or absent
-            )
-        offers = [self._with_age(offer, times) for offer in offers]
+                found.offers.append(offer)
+        return found
+
+    def _best_first(self, found: _RescueOffers, need: ResourceNeed, ledger: Ledger) -> list[Rescue]:
+        """Return the offers with the age of their copies judged. The data decides their order, and then the node."""
+        offers = [self._with_age(offer, found.times) for offer in found.offers]
         offers.sort(
             key=lambda offer: (
                 bool(offer.too_old),
                 len(offer.missing),
-                -times.get(offer.target, 0),
+                -found.times.get(offer.target, 0),
                 not ledger.fits(offer.target, need),
                 self._grade(offer),
                 ledger.load(offer.target, need),
             )
         )
-        problems = []
-        for offer in offers:
-            problems.append("; ".join(self._obstacles(offer, data, starts, ledger)))
-            if not problems[-1]:
-                offer = replace(offer, against=tuple(rule.name for rule in self._broken_rules(offer)))
-                others = sorted(holders - {offer.target}, key=natural_sort_key)
-                return replace(offer, newer_on=tuple(name for name in others if self._has_newer(name, offer)))
-        # The operator may prefer an older copy to the risks of the best one.
-        older = [problem for offer, problem in zip(offers[1:], problems[1:], strict=True) if offer.too_old]
-        problem = format_short_clauses([problems[0], *reasons])
-        if older:
-            problem += f"; {older[0]}"
-        return replace(offers[0], state="blocked", problem=problem)
+        return offers
+
+    def _with_consequences(self, offer: Rescue, holders: set[str]) -> Rescue:
+        """Return the chosen plan with the placement rules that it breaks, and the nodes that may have newer data."""
+        offer = replace(offer, against=tuple(rule.name for rule in self._broken_rules(offer)))
+        others = sorted(holders - {offer.target}, key=natural_sort_key)
+        return replace(offer, newer_on=tuple(name for name in others if self._has_newer(name, offer)))
 
     def _grade(self, offer: Rescue) -> TargetGrade:
         unhealthy = has_unhealthy_pool(self.state, offer.target, offer.item.config.storages)
