@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 from functools import cache
 
@@ -104,19 +104,40 @@ def release_harmless(run: Recovery) -> None:
 def release(run: Recovery, nodes: Collection[str]) -> list[ReplicationJob]:
     """Keep what only these nodes have, and enable the held jobs to them. Return those jobs."""
     held = held_jobs(run.record) & {job.id for job in run.state.replication_jobs}
-    resumed = []
-    all_jobs = (job for guest in run.state.guests for job in jobs_of(run, guest))
-    # The job of a guest that is still on the dead node will lead there once the guest is recovered.
-    jobs = [job for job in all_jobs if job.target in nodes and job.source in nodes]
+    jobs = _jobs_between(run, nodes)
+
     blocked = _prepare_for_replication(run, nodes, jobs)
     run.save(unsaved=[copy for copy in unsaved_copies(run.record) if copy.node not in nodes or copy in blocked])
-    jobs = [job for job in jobs if RecordedGuest(job.guest, job.target) not in blocked]
-    due = {job.id for job in jobs} & held
-    kept = set()
-    if not run.check:
-        returns = give_back(run.lender, (loan for loan in loans_of_kind(run.record, HELD) if loan.subject in due))
-        run.result.failures += returns.sentences(with_commands=False)
-        kept = {loan.subject for loan in returns.kept}
+
+    safe = [job for job in jobs if RecordedGuest(job.guest, job.target) not in blocked]
+    resumed = _enable_held_jobs(run, safe, held)
+
+    ids = {job.id for job in resumed}
+    awaited = None
+    if run.request.state == "returned":
+        awaited = awaited_jobs(run.record) | ids
+    run.save(held=held - ids, awaited=awaited)
+
+    if resumed:
+        listed = format_short_list([job.id for job in resumed])
+        verb = "Would enable" if run.check else "Enabled"
+        run.result.notes.append(f"{verb} {format_count(len(resumed), 'replication job')} again: {listed}.")
+    return resumed
+
+
+def _jobs_between(run: Recovery, nodes: Collection[str]) -> list[ReplicationJob]:
+    """Return the jobs that lead from one of the nodes to another."""
+    all_jobs = (job for guest in run.state.guests for job in jobs_of(run, guest))
+    # The job of a guest that is still on the dead node will lead there once the guest is recovered.
+    return [job for job in all_jobs if job.target in nodes and job.source in nodes]
+
+
+def _enable_held_jobs(run: Recovery, jobs: Sequence[ReplicationJob], held: Collection[str]) -> list[ReplicationJob]:
+    """Enable those of the jobs that are held, and return them. The others only lose the comment of this recovery."""
+    due = {job.id for job in jobs if job.id in held}
+    kept = _give_back_holds(run, due)
+
+    resumed = []
     for job in jobs:
         if job.id in due - kept:
             if job.disabled or holding_recovery_node(job):
@@ -124,13 +145,16 @@ def release(run: Recovery, nodes: Collection[str]) -> list[ReplicationJob]:
             resumed.append(job)
         elif job.id not in due and holding_recovery_node(job) == run.node:
             change_job(run, job, with_holder(job, ""))
-    ids = {job.id for job in resumed}
-    run.save(held=held - ids, awaited=awaited_jobs(run.record) | ids if run.request.state == "returned" else None)
-    if resumed:
-        listed = format_short_list([job.id for job in resumed])
-        verb = "Would enable" if run.check else "Enabled"
-        run.result.notes.append(f"{verb} {format_count(len(resumed), 'replication job')} again: {listed}.")
     return resumed
+
+
+def _give_back_holds(run: Recovery, job_ids: Collection[str]) -> set[str]:
+    """End the holds of these jobs in the cluster, unless in check mode. Return the jobs that stay held."""
+    if run.check:
+        return set()
+    returns = give_back(run.lender, (loan for loan in loans_of_kind(run.record, HELD) if loan.subject in job_ids))
+    run.result.failures += returns.sentences(with_commands=False)
+    return {loan.subject for loan in returns.kept}
 
 
 def _prepare_for_replication(
