@@ -279,7 +279,7 @@ HARMLESS = {
         "api/tasks.py:cancel DELETE",
     ),
     "A command in a message, which is not run": (
-        "api/errors.py:error_from_answer unlock",
+        "api/errors.py:_error_of_busy_cluster unlock",
         "checks/condition.py:stranded_finding stop",
         "checks/ha.py:stuck_manager_finding unlock",
         "checks/left_behind.py:_kept_dataset_finding destroy",

@@ -9,6 +9,7 @@ nowhere else (docs/proxmox-ve.md §10, §15).
 from __future__ import annotations
 
 import re
+from dataclasses import dataclass
 from typing import Any
 
 from ..common import errors
@@ -155,6 +156,27 @@ _TOKEN_POLICY = {
 _NOT_FOUND = ("does not exist", "no such")
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _ErrorAnswer:
+    """An HTTP answer of 400 and above, with its request."""
+
+    status: int
+    reason: str
+    parameters: dict[str, str]
+    method: str
+    path: str
+    host: str
+
+    @property
+    def where(self) -> str:
+        return f"{self.method} {self.path} on {self.host}"
+
+    @property
+    def facts(self) -> dict[str, Any]:
+        """The arguments that each :class:`ApiError` takes."""
+        return {"status": self.status, "reason": self.reason, "parameters": self.parameters}
+
+
 def error_from_answer(
     status: int, reason: str, parameters: dict[str, str] | None, method: str, path: str, host: str
 ) -> ApiError:
@@ -164,51 +186,73 @@ def error_from_answer(
     :param host: the API host that answered.
     """
     reason = " ".join(reason.split())
-    where = f"{method} {path} on {host}"
-    facts: dict[str, Any] = {"status": status, "reason": reason, "parameters": parameters or {}}
-    if status == 401:
-        return PermissionDenied(
-            f"{host} refused the credentials ({reason or 'no reason given'}): check api_user, api_token_id and"
-            " api_token_secret (or api_password), and that the token has not expired.",
-            **facts,
-        )
-    if status == 403:
-        match = _PERMISSION.search(reason)
-        if match:
-            privileges = match[2].replace("|", " or ")
-            return PermissionDenied(
-                f"Permission is missing: {privileges} on {match[1]} ({where}). {HOW_TO_GRANT}.",
-                path=match[1],
-                privileges=match[2].split("|"),
-                **facts,
-            )
-        return PermissionDenied(f"{host} does not allow {method} {path}: {reason or 'no reason given'}.", **facts)
-    if status == 502:
-        return NodeUnreachable(
-            f"The reverse proxy at {host} gets no answer from Proxmox VE ({reason or status}, {method} {path}): check"
-            " its upstream address, and that pveproxy runs there.",
-            node=None,
-            **facts,
-        )
-    if status == 504 or 595 <= status <= 599:
-        node = _node_in_path(path)
-        # A list of storages takes ten seconds for each file server that is off, and the API host gives up after 30.
-        slow = status == 596 and "timed out" in reason and "/storage" in path
-        fix = (
-            "check that all storages respond (pvesm status), and disable those that do not"
-            if slow
-            else "check that the node is up and that pveproxy and pvedaemon are running there"
-        )
-        which = "node " + node if node else "the node"
-        unreachable = StorageTooSlow if slow else NodeUnreachable
-        return unreachable(
-            f"{host} could not reach {which} ({reason or status}, {where}): {fix}.",
-            node=node,
-            **facts,
-        )
+    answer = _ErrorAnswer(
+        status=status, reason=reason, parameters=parameters or {}, method=method, path=path, host=host
+    )
+
+    if status in (401, 403):
+        return _permission_error(answer)
+    if status in (502, 504) or 595 <= status <= 599:
+        return _unreachable_error(answer)
     if status == 501:
-        return NotImplementedByRelease(f"This release of Proxmox VE does not support {method} {path}.", **facts)
-    lowered = reason.lower()
+        return NotImplementedByRelease(f"This release of Proxmox VE does not support {method} {path}.", **answer.facts)
+
+    if error := _error_of_busy_cluster(answer):
+        return error
+    if error := _error_of_bad_request(answer):
+        return error
+
+    # Reading changes nothing, so a failure that says nothing known is one of the node: it restarts, or is overloaded.
+    kind = TransientError if method == "GET" and status >= 500 else ApiError
+    said = reason or f"HTTP {status}"
+    return kind(f"{REPORTED}: {said} ({answer.where}).", **answer.facts)
+
+
+def _permission_error(answer: _ErrorAnswer) -> PermissionDenied:
+    """Return the error for refused credentials, a missing privilege, or another request that is not allowed."""
+    reason = answer.reason or "no reason given"
+    if answer.status == 401:
+        return PermissionDenied(
+            f"{answer.host} refused the credentials ({reason}): check api_user, api_token_id and"
+            " api_token_secret (or api_password), and that the token has not expired.",
+            **answer.facts,
+        )
+    if match := _PERMISSION.search(answer.reason):
+        privileges = match[2].replace("|", " or ")
+        return PermissionDenied(
+            f"Permission is missing: {privileges} on {match[1]} ({answer.where}). {HOW_TO_GRANT}.",
+            path=match[1],
+            privileges=match[2].split("|"),
+            **answer.facts,
+        )
+    return PermissionDenied(f"{answer.host} does not allow {answer.method} {answer.path}: {reason}.", **answer.facts)
+
+
+def _unreachable_error(answer: _ErrorAnswer) -> NodeUnreachable:
+    """Return the error for a request that a reverse proxy or the API host has passed on in vain."""
+    said = answer.reason or answer.status
+    if answer.status == 502:
+        return NodeUnreachable(
+            f"The reverse proxy at {answer.host} gets no answer from Proxmox VE ({said}, {answer.method}"
+            f" {answer.path}): check its upstream address, and that pveproxy runs there.",
+            node=None,
+            **answer.facts,
+        )
+
+    node = _node_in_path(answer.path)
+    which = f"node {node}" if node else "the node"
+    problem = f"{answer.host} could not reach {which} ({said}, {answer.where})"
+    # A list of storages takes ten seconds for each file server that is off, and the API host gives up after 30.
+    if answer.status == 596 and "timed out" in answer.reason and "/storage" in answer.path:
+        fix = "check that all storages respond (pvesm status), and disable those that do not"
+        return StorageTooSlow(f"{problem}: {fix}.", node=node, **answer.facts)
+    fix = "check that the node is up and that pveproxy and pvedaemon are running there"
+    return NodeUnreachable(f"{problem}: {fix}.", node=node, **answer.facts)
+
+
+def _error_of_busy_cluster(answer: _ErrorAnswer) -> ApiError | None:
+    """Return the error for a lock, a lost quorum or a change by another user; None if the reason names none."""
+    reason, where, facts = answer.reason, answer.where, answer.facts
     if match := _LOCK.search(reason):
         caution = " Never unlock a guest that has migrated to another cluster." if match[1] == "migrate" else ""
         return Locked(
@@ -217,32 +261,37 @@ def error_from_answer(
             lock=match[1],
             **facts,
         )
-    if any(text in lowered for text in _NO_QUORUM):
+    if any(text in reason.lower() for text in _NO_QUORUM):
         return NoQuorum(
-            f"The cluster has no quorum as seen from {host} ({reason}): bring back a majority of the nodes.", **facts
+            f"The cluster has no quorum as seen from {answer.host} ({reason}): bring back a majority of the nodes.",
+            **facts,
         )
-    if method != "GET" and ("got timeout" in reason or "got lock request timeout" in reason):
+    if answer.method != "GET" and ("got timeout" in reason or "got lock request timeout" in reason):
         return Locked(f"Another task holds the lock ({reason}; {where}). Try again when it has finished.", **facts)
     if "by other user" in reason or "already defined" in reason:
         return Modified(
             f"Another user changed the configuration at the same time ({reason}; {where}). Run this again.", **facts
         )
+    return None
+
+
+def _error_of_bad_request(answer: _ErrorAnswer) -> ApiError | None:
+    """Return the error for a storage, token, parameter or name that is refused; None if the answer names none."""
+    reason, where, facts = answer.reason, answer.where, answer.facts
     if "could not activate storage" in reason or "its activation failed" in reason:
         return NotActivated(f"{reason} ({where}).", kept="its activation failed" in reason, **facts)
     if "datacenter token policy" in reason:
         fix = next((fix for words, fix in _TOKEN_POLICY.items() if words in reason), "set expire to an earlier date")
         return ApiError(f"The token policy of the cluster refuses the token ({reason}): {fix}.", **facts)
-    if parameters:
-        listed = "; ".join(f"{name}: {' '.join(str(text).split())}" for name, text in sorted(parameters.items()))
+    if answer.parameters:
+        refused = sorted(answer.parameters.items())
+        listed = "; ".join(f"{name}: {' '.join(str(text).split())}" for name, text in refused)
         return ApiError(f"Proxmox VE refused the request ({listed}; {where}).", **facts)
-    if "hostname lookup" in lowered:
-        return NotFound(f"The cluster has no node {_node_in_path(path)} ({where}). Check the name.", **facts)
-    if any(text in lowered for text in _NOT_FOUND):
+    if "hostname lookup" in reason.lower():
+        return NotFound(f"The cluster has no node {_node_in_path(answer.path)} ({where}). Check the name.", **facts)
+    if any(text in reason.lower() for text in _NOT_FOUND):
         return NotFound(f"{reason} ({where}).", **facts)
-    # Reading changes nothing, so a failure that says nothing known is one of the node: it restarts, or is overloaded.
-    kind = TransientError if method == "GET" and status >= 500 else ApiError
-    said = reason or f"HTTP {status}"
-    return kind(f"{REPORTED}: {said} ({where}).", **facts)
+    return None
 
 
 def _node_in_path(path: str) -> str | None:
