@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import enum
 import re
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field
 from itertools import accumulate, pairwise
 from typing import Any
@@ -233,31 +233,74 @@ def from_record(data: Any) -> UpgradeProgress:
     progress.affected = tuple(accumulate(progress.affected))
     progress.running = tuple(accumulate(progress.running))
     progress.proven = tuple(accumulate(progress.proven))
-    choices, nodes = progress.choices, progress.nodes.values()
-    names = [progress.id, *progress.nodes, *progress.hooks, *progress.renew, *progress.returning, *progress.owed]
-    names += [*choices.nodes, *choices.to, *choices.order, *choices.last, *progress.removed]
-    names += filter(None, [choices.goal, *(text for node in nodes for text in (node.before, node.after, node.kernel))])
-    if progress.target:
-        names.append(progress.target)
-    wrong = [name for name in names if not _NAME.fullmatch(name)]
+
+    nodes = progress.nodes.values()
+    wrong = _invalid_names(progress)
     wrong += [flag for node in nodes for flag in node.noout if not _FLAG.fullmatch(flag)]
     wrong += [action for owed in progress.owed.values() for action in owed if action not in ACTIONS]
-    wrong += [fault for node in nodes for fault in node.faults or () if not _FAULT.fullmatch(fault)]
-    wrong += [text for node in nodes for text in (node.failure, node.outstanding) if not text.isprintable()]
-    wrong += [f"{tag}={limit}" for tag, limit in choices.max_down.items() if limit < 0 or not tag.isprintable()]
-    wrong += [word for word in choices.stay if not word.isprintable()]
+    wrong += _invalid_faults(nodes)
+    wrong += _invalid_choices(progress.choices)
     wrong += _invalid_versions(progress.versions)
     for node in nodes:
-        wrong += _invalid_versions(node.versions) + _invalid_versions(node.own_versions)
-        wrong += [name for name in node.modules if not _PART.fullmatch(name)]
-        wrong += [sid for sid, state in node.ha_states.items() if not _HA_STATE.fullmatch(f"{sid} {state}")]
-        for options in node.boot_options.values():
-            wrong += [key for key, value in options.items() if not _BOOT_OPTION.fullmatch(f"{key} {value}")]
-        for part, members in (node.health or {}).items():
-            wrong += [name for name in (part, *members) if not _PART.fullmatch(name)]
+        wrong += _invalid_software(node)
+        wrong += _invalid_guest_settings(node)
+        wrong += _invalid_health(node)
+
     if wrong:
         raise Malformed(f"{wrong[0][:60]!r} is not valid")
     return progress
+
+
+def _invalid_names(progress: UpgradeProgress) -> list[str]:
+    """Return the invalid ones among the ID and the names of nodes, hooks, releases and kernels."""
+    choices = progress.choices
+    names = [progress.id, *progress.nodes, *progress.hooks, *progress.renew, *progress.returning, *progress.owed]
+    names += [*choices.nodes, *choices.to, *choices.order, *choices.last, *progress.removed]
+
+    optional = [choices.goal]
+    for node in progress.nodes.values():
+        optional += [node.before, node.after, node.kernel]
+    optional.append(progress.target)
+    names += filter(None, optional)
+    return [name for name in names if not _NAME.fullmatch(name)]
+
+
+def _invalid_faults(nodes: Collection[NodeProgress]) -> list[str]:
+    """Return the invalid texts on what did not work on the nodes, has failed, or is not in effect."""
+    wrong = [fault for node in nodes for fault in node.faults or () if not _FAULT.fullmatch(fault)]
+    wrong += [text for node in nodes for text in (node.failure, node.outstanding) if not text.isprintable()]
+    return wrong
+
+
+def _invalid_choices(choices: UpgradeChoices) -> list[str]:
+    """Return the invalid entries of ``max_down`` and ``stay``."""
+    wrong = [f"{tag}={limit}" for tag, limit in choices.max_down.items() if limit < 0 or not tag.isprintable()]
+    wrong += [word for word in choices.stay if not word.isprintable()]
+    return wrong
+
+
+def _invalid_software(node: NodeProgress) -> list[str]:
+    """Return a node's invalid package versions and kernel modules."""
+    wrong = _invalid_versions(node.versions)
+    wrong += _invalid_versions(node.own_versions)
+    wrong += [name for name in node.modules if not _PART.fullmatch(name)]
+    return wrong
+
+
+def _invalid_guest_settings(node: NodeProgress) -> list[str]:
+    """Return the keys of the invalid HA states and boot options that a node's guests are to get back."""
+    wrong = [sid for sid, state in node.ha_states.items() if not _HA_STATE.fullmatch(f"{sid} {state}")]
+    for options in node.boot_options.values():
+        wrong += [key for key, value in options.items() if not _BOOT_OPTION.fullmatch(f"{key} {value}")]
+    return wrong
+
+
+def _invalid_health(node: NodeProgress) -> list[str]:
+    """Return the invalid names among what worked on a node before its installation."""
+    wrong = []
+    for part, members in (node.health or {}).items():
+        wrong += [name for name in (part, *members) if not _PART.fullmatch(name)]
+    return wrong
 
 
 def _invalid_versions(versions: Versions) -> list[str]:
