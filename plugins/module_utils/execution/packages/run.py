@@ -22,8 +22,8 @@ from ...model.software.hypervisor import (
     newest_version,
     why_invalid,
 )
-from ...model.software.kernel import kernel_to_boot, kernels_in, listed_kernels, pinned_kernel
-from ...model.software.old_code import QEMU_PACKAGE, boot_packages
+from ...model.software.kernel import listed_kernels
+from ...model.software.old_code import QEMU_PACKAGE
 from ...model.software.release import parse_version
 from ...model.software.version import is_older_version
 from ...work.engine import wait
@@ -33,10 +33,11 @@ from ..node.host import Host
 from . import checked, major, obstacles
 from .apt import CHECK_SOURCES, Apt, InstalledPackages, PackageChange, PendingUpgrade
 from .checklist import checklist, checklist_before_restart, is_step_to_nine
+from .effects import RebootDecision, UpdateEffects
 from .goal import choose_ceilings
 from .headers import pending_with_headers
 from .job import POLL, InstallJob
-from .old_code import kernel_reasons, read_running_code
+from .old_code import read_running_code
 from .selection import NEWEST, Selection
 from .space import require_space
 
@@ -366,59 +367,52 @@ class NodePackages:
         """
         request = self.request
         code = read_running_code(self.apt.host, request.node)
-        new = {change.name: change.new for change in changes if change.new}
-        next_kernel = kernel_to_boot(code.boot_listing, kernels_in(new if foreseen else ()))
-        pinned = pinned_kernel(code.boot_listing)
-        if foreseen and pinned:
+        effects = UpdateEffects(before, changes, version, code=code, foreseen=foreseen)
+        if foreseen and effects.is_pinned:
             self.notes.append(
-                f"Kernel {next_kernel} is pinned, so no newer one boots (proxmox-boot-tool kernel unpin)."
+                f"Kernel {effects.next_kernel} is pinned, so no newer one boots (proxmox-boot-tool kernel unpin)."
             )
-        after = before.after(changes)
+
         ahead = []
         if foreseen or not request.run_id:
-            ahead = self._find_obstacles(before, changes, version, (code.kernel, next_kernel))
+            ahead = self._find_obstacles(before, changes, version, (code.kernel, effects.next_kernel))
         if code.problem:
             self.notes.append(f"It is unknown which services run old code, because needrestart fails: {code.problem}.")
-        # Every program of the node is replaced then, whichever kernel it boots.
-        new_debian = before.version.split(".")[0] != version.split(".")[0] or (request.major and not foreseen)
         old_ceph = self._ceph_needs_restart(before, changes)
-        if foreseen and old_ceph and request.reboot != "never":
+        foresees_old_ceph = foreseen and old_ceph
+        if foresees_old_ceph and request.reboot != "never":
             ahead += obstacles.unaccepted(obstacles.new_ceph_release(changes), request.accept_checks)
         self.notes += [item.message for item in ahead]
-        reasons = ["a new release of Debian"] if new_debian else []
-        reasons += kernel_reasons(code.kernel, next_kernel)
-        if old_ceph:
-            reasons.append("Ceph")
-        reasons += [*boot_packages(new), *code.old.restart_for]
-        reboot = new_debian or request.reboot == "always" or (request.reboot == "auto" and bool(reasons))
-        if foreseen and old_ceph and not reboot:
+
+        reboot = effects.decide_reboot(request.reboot, major=request.major, old_ceph=old_ceph)
+        if foresees_old_ceph and not reboot.reboots:
             self.notes.append(
                 "Ceph's daemons will keep their old version until you restart them, because reboot is never."
             )
-        if reasons:
-            no_restart = "reboot is never"
-        elif pinned:
-            no_restart = "its pinned kernel is running"
-        else:
-            no_restart = "its newest kernel is running"
-        upgrade = bool(changes or before.unfinished or before.version != version)
+        return self._result_fields(effects, reboot, ahead)
+
+    def _result_fields(
+        self, effects: UpdateEffects, reboot: RebootDecision, ahead: Sequence[obstacles.Obstacle]
+    ) -> dict[str, Any]:
+        """Return what was read and decided under the keys of the module's result."""
+        before, code = effects.before, effects.code
         return {
             "changed": self.changed,
-            "node": request.node,
-            "version": before.version if foreseen else version,
-            "target_version": version,
-            "upgrade": upgrade,
-            "reboot": reboot,
-            "why": "" if upgrade or reboot else f"nothing to install, and {no_restart}",
-            "restart_for": list(dict.fromkeys(reasons)),
+            "node": self.request.node,
+            "version": before.version if effects.foreseen else effects.version,
+            "target_version": effects.version,
+            "upgrade": effects.is_upgrade,
+            "reboot": reboot.reboots,
+            "why": effects.why_nothing_to_do(reboot),
+            "restart_for": reboot.reasons,
             "boot_s": code.boot_s,
-            "old_vms": list(code.vms if foreseen and QEMU_PACKAGE in new else code.old.vms),
+            "old_vms": effects.old_vms(),
             "old_services": None if code.old.services is None else list(code.old.services),
-            "qemu": new.get(QEMU_PACKAGE) or before.versions.get(QEMU_PACKAGE),
-            "versions": hypervisor_versions(after, listed_kernels(code.boot_listing)),
+            "qemu": effects.new.get(QEMU_PACKAGE) or before.versions.get(QEMU_PACKAGE),
+            "versions": hypervisor_versions(before.after(effects.changes), listed_kernels(code.boot_listing)),
             "kernel": code.kernel,
-            "next_kernel": next_kernel,
-            "packages": [asdict(change) for change in changes],
+            "next_kernel": effects.next_kernel,
+            "packages": [asdict(change) for change in effects.changes],
             "obstacles": [asdict(item) for item in ahead],
             "kept_files": [],
             "notes": list(dict.fromkeys(self.notes)),
