@@ -9,7 +9,7 @@ when others begin meanwhile, whoever came second gives way.
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Collection, Container
+from collections.abc import Callable, Collection, Container, Mapping
 from dataclasses import dataclass, field
 
 from ...api.errors import ApiError, Conflict
@@ -32,6 +32,22 @@ RECENT = 60
 """Seconds after the end of somebody else's move in which they may be about to begin the next one."""
 QUIET = 15.0
 """Someone who moves guests one by one usually starts the next move within this many seconds."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _SeenMoves:
+    """The moves away from the sources that one look has found.
+
+    :ivar upids: the UPIDs of all moves, also those of this work.
+    :ivar others: the moves of other runs and users.
+    :ivar asked: the UPIDs of their requests to the HA manager whose guests still move.
+    :ivar running: the UPIDs of all their moves that are in progress.
+    """
+
+    upids: set[str]
+    others: list[ListedTask]
+    asked: set[str]
+    running: set[str]
 
 
 @dataclass(slots=True)
@@ -72,34 +88,56 @@ class OtherRuns:
         """
         now = self.session.clock.monotonic()
         beginning = self.looked_at is None
-        if not beginning and now - (self.looked_at or 0.0) < LOOK_EVERY:
+        if self.looked_at is not None and now - self.looked_at < LOOK_EVERY:
             return
         self.looked_at = now
-        seen = guests()
-        managed = {guest.vmid: guest.hastate for guest in seen if guest.hastate is not None}
-        # The moves of stranded guests hang for ever; the plan says so.
-        ours |= {guest.vmid for guest in seen if guest.condition is Condition.STRANDED}
-        moves = self._read_move_tasks(managed.keys())
+
+        moves = self._read_moves(own, ours, guests())
         if moves is None:
             return
-        others = [task for task in moves if task.upid not in own and task.vmid not in ours]
-        # The task of an HA request ends at once, while the requested move goes on.
-        requests = [task for task in others if task.type == HA_MOVE_REQUEST]
-        asked = {task.upid for task in requests if managed.get(int(task.id)) in HA_MOVING}
+
+        if not beginning:
+            self._give_way_to_new_moves(moves, first)
+        elif not first:
+            self._note_who_was_first(moves, now)
+        self._update_holding(moves, now)
+
+    def _read_moves(self, own: Container[str], ours: frozenset[int], guests: Collection[Guest]) -> _SeenMoves | None:
+        """Return the moves away from the sources, and which are those of others. None if they cannot be read now."""
+        managed = {guest.vmid: guest.hastate for guest in guests if guest.hastate is not None}
+        # The moves of stranded guests hang for ever; the plan says so.
+        ours |= {guest.vmid for guest in guests if guest.condition is Condition.STRANDED}
+        tasks = self._read_move_tasks(managed.keys())
+        if tasks is None:
+            return None
+
+        others = [task for task in tasks if task.upid not in own and task.vmid not in ours]
+        asked = _requests_in_progress(others, managed)
         running = asked | {task.upid for task in others if task.running}
-        fresh = [task for task in others if task.upid not in self.known]
-        if beginning and not first:
-            self.holding = running
-            ago = self._ended_ago([task for task in others if task.upid not in running])
-            self.second = bool(running) or ago <= RECENT
-            self.quiet_at = now + QUIET - ago
-        elif not beginning and fresh and (self.second or not first or self._came_before(fresh, first)):
+        return _SeenMoves(upids={task.upid for task in tasks}, others=others, asked=asked, running=running)
+
+    def _note_who_was_first(self, moves: _SeenMoves, now: float) -> None:
+        """Before this work's first move, note whether others are at work or have just been, and what to wait for."""
+        self.holding = moves.running
+        ago = self._ended_ago([task for task in moves.others if task.upid not in moves.running])
+        self.second = bool(moves.running) or ago <= RECENT
+        self.quiet_at = now + QUIET - ago
+
+    def _give_way_to_new_moves(self, moves: _SeenMoves, first: str) -> None:
+        """Raise a conflict if others have started moves since the last look, unless this work came first."""
+        fresh = [task for task in moves.others if task.upid not in self.known]
+        if not fresh:
+            return
+        if self.second or not first or self._came_before(fresh, first):
             raise self._conflict_error(fresh)
+
+    def _update_holding(self, moves: _SeenMoves, now: float) -> None:
+        """Keep waiting for the moves that are in progress. After the last one, wait whether another follows."""
         if self.second:
-            self.holding |= asked & self.known
+            self.holding |= moves.asked & self.known
         held = bool(self.holding)
-        self.known |= {task.upid for task in moves}
-        self.holding &= running
+        self.known |= moves.upids
+        self.holding &= moves.running
         if held and not self.holding:
             self.quiet_at = now + QUIET
 
@@ -141,6 +179,13 @@ class OtherRuns:
             " has finished, then run this again.",
             tasks=[task.upid for task in fresh],
         )
+
+
+def _requests_in_progress(tasks: list[ListedTask], ha_states: Mapping[int, str]) -> set[str]:
+    """Return the UPIDs of the requests to the HA manager whose guests it is moving."""
+    # The task of an HA request ends at once, while the requested move goes on.
+    requests = [task for task in tasks if task.type == HA_MOVE_REQUEST]
+    return {task.upid for task in requests if ha_states.get(int(task.id)) in HA_MOVING}
 
 
 def _is_move_by_user(task: ListedTask, managed: Container[int]) -> bool:
