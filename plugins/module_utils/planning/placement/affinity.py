@@ -41,26 +41,14 @@ class Affinity:
             moment of a move.
         """
         managed = {guest.sid: guest.vmid for guest in state.guests if state.managed(guest)}
-        together: dict[int, set[int]] = {}
-        apart: dict[int, set[int]] = {}
-        places: dict[int, list[HaRule]] = {}
-        for sid, partner_group in partner_groups(state.ha_rules).items():
-            if sid in managed:
-                together[managed[sid]] = {managed[member] for member in partner_group if member in managed}
-        for sid, vmid in managed.items():
-            for rule in state.rules_of(sid):
-                if rule.active and rule.type == NODES:
-                    places.setdefault(vmid, []).append(rule)
-                elif rule.active and not rule.positive:
-                    rivals = {managed[other] for other in rule.sids if other in managed}
-                    apart.setdefault(vmid, set()).update(rivals - {vmid})
+        together = _partners_by_vmid(state, managed)
+        places, apart = _places_and_rivals(state, managed)
+
         if options is not None and STRICT.id not in options.accept:
-            for placement_rule in options.placement.rules:
-                if placement_rule.strict and placement_rule.keep == APART:
-                    for vmid in placement_rule.guests:
-                        apart.setdefault(vmid, set()).update(placement_rule.guests - {vmid})
+            _add_rivals_by_placement(apart, options)
+
         return cls(
-            {vmid: tuple(sorted(group)) for vmid, group in together.items() if len(group) > 1},
+            together,
             {vmid: frozenset(others) for vmid, others in apart.items() if others},
             {vmid: tuple(rules) for vmid, rules in places.items()},
             failback=frozenset(item.vmid for item in state.ha_resources if state.fails_back(item.sid)),
@@ -80,6 +68,47 @@ class Affinity:
     def priority(self, vmid: int, node: str) -> int:
         """Return the priority that rules give a node for a guest; -1 if no rule names the node."""
         return max((rule.nodes.get(node, -1) for rule in self.places.get(vmid, ()) if rule.positive), default=-1)
+
+
+def _partners_by_vmid(state: ClusterState, managed: Mapping[str, int]) -> dict[int, tuple[int, ...]]:
+    """Return the sorted group of each HA-managed guest that has partners.
+
+    :param managed: the VMIDs of the HA-managed guests, by HA resource.
+    """
+    together = {}
+    for sid, partner_group in partner_groups(state.ha_rules).items():
+        if sid not in managed:
+            continue
+        vmids = {managed[member] for member in partner_group if member in managed}
+        if len(vmids) > 1:
+            together[managed[sid]] = tuple(sorted(vmids))
+    return together
+
+
+def _places_and_rivals(
+    state: ClusterState, managed: Mapping[str, int]
+) -> tuple[dict[int, list[HaRule]], dict[int, set[int]]]:
+    """Return by VMID the active node affinity rules, and the guests that active negative affinity rules keep away."""
+    places: dict[int, list[HaRule]] = {}
+    apart: dict[int, set[int]] = {}
+    for sid, vmid in managed.items():
+        for rule in state.rules_of(sid):
+            if not rule.active:
+                continue
+            if rule.type == NODES:
+                places.setdefault(vmid, []).append(rule)
+            elif not rule.positive:
+                rivals = {managed[other] for other in rule.sids if other in managed}
+                apart.setdefault(vmid, set()).update(rivals - {vmid})
+    return places, apart
+
+
+def _add_rivals_by_placement(apart: dict[int, set[int]], options: Options) -> None:
+    """Add to ``apart`` the guests that strict placement rules keep apart."""
+    for rule in options.placement.rules:
+        if rule.strict and rule.keep == APART:
+            for vmid in rule.guests:
+                apart.setdefault(vmid, set()).update(rule.guests - {vmid})
 
 
 def is_running(guest: Guest) -> bool:
