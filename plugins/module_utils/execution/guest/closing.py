@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Collection, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Any
 
 from ...api import read
@@ -45,6 +45,26 @@ _PATIENCE_S = 60.0
 """The most seconds to wait for a reading that is not slow, and for HA to start a guest that it moved or recovered."""
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _GuestReading:
+    """One attempt to read the guests of a run.
+
+    :ivar listed: the list of all guests and nodes.
+    :ivar listed_at: the monotonic time at which that list arrived.
+    :ivar seen_at: the same moment as Unix time in the cluster; None if no node told it.
+    :ivar asked: the nodes that may be asked.
+    :ivar current: the guests of the run by VMID, with the status that their nodes report.
+    :ivar unread: those of the asked nodes that have left the status of a guest unknown.
+    """
+
+    listed: Resources
+    listed_at: float
+    seen_at: int | None
+    asked: set[str]
+    current: dict[int, Guest]
+    unread: set[str]
+
+
 def take_closing_look(session: Session, starts: Collection[GuestStart], emptied: Collection[str] = ()) -> ClosingLook:
     """Read where the guests of a run are at its end and whether they run, and return that.
 
@@ -57,45 +77,79 @@ def take_closing_look(session: Session, starts: Collection[GuestStart], emptied:
     began = clock.monotonic()
     while True:
         try:
-            seen = session.retry(lambda: read_resources(session))
+            listed = session.retry(lambda: read_resources(session))
         except ApiError as error:
             return ClosingLook({}, problem=error.message)
-        listed_at = clock.monotonic()
-        time = read.cluster_time(session, None)
-        seen_at = None if time is None else time - round(clock.monotonic() - listed_at)
-        asked = {node.name for node in seen.nodes if node.status != "offline" and silent[node.name] < _ATTEMPTS}
-        current = _read_statuses_from_nodes(
-            session, seen, lambda guest: guest.vmid in vmids or guest.node in emptied, asked
-        )
-        unread = asked & {guest.node for guest in current.values() if guest.condition is Condition.UNKNOWN}
-        starting = any(_will_be_started(start, current.get(start.guest.vmid)) for start in starts)
-        is_final = not starting and clock.monotonic() - listed_at < _SLOW_S
-        if not unread and (is_final or clock.monotonic() - began > _PATIENCE_S):
-            break
-        silent.update(unread)
+        reading = _ask_nodes(session, listed, lambda guest: guest.vmid in vmids or guest.node in emptied, silent)
+
+        starting = any(_will_be_started(start, reading.current.get(start.guest.vmid)) for start in starts)
+        is_final = not starting and clock.monotonic() - reading.listed_at < _SLOW_S
+        if not reading.unread and (is_final or clock.monotonic() - began > _PATIENCE_S):
+            return _look_with_causes(session, starts, reading)
+
+        silent.update(reading.unread)
         clock.sleep(_AGAIN_S)
-    users, worked, running = {}, {}, []
+
+
+def _ask_nodes(
+    session: Session, listed: Resources, wanted: Callable[[Guest], bool], silent: Counter[str]
+) -> _GuestReading:
+    """Read the time, and the status of the wanted guests, right after the list of guests has arrived.
+
+    :param silent: how often each node has not answered so far.
+    """
+    clock = session.clock
+    listed_at = clock.monotonic()
+    time = read.cluster_time(session, None)
+    seen_at = None if time is None else time - round(clock.monotonic() - listed_at)
+
+    asked = {node.name for node in listed.nodes if node.status != "offline" and silent[node.name] < _ATTEMPTS}
+    current = _read_statuses_from_nodes(session, listed, wanted, asked)
+    unread = asked & {guest.node for guest in current.values() if guest.condition is Condition.UNKNOWN}
+    return _GuestReading(
+        listed=listed, listed_at=listed_at, seen_at=seen_at, asked=asked, current=current, unread=unread
+    )
+
+
+def _look_with_causes(session: Session, starts: Collection[GuestStart], reading: _GuestReading) -> ClosingLook:
+    """Return the closing look from the last reading, with who has halted guests and which VMs were restarted."""
+    users, worked = _read_who_halted(session, starts, reading)
+    halted = (guest for guest in reading.current.values() if guest.status in HALTED_IN_BACKUP)
+    in_backup, maybe_in_backup = halted_by_backups(session, halted, reading.seen_at or 0)
+
+    running = []
     for start in starts:
-        guest = current.get(start.guest.vmid)
+        guest = reading.current.get(start.guest.vmid)
         if guest and guest.condition is Condition.RUNNING:
             running.append((guest.node, start))
-        elif guest and start.ran:
-            with ignoring(ApiError):
-                users[guest.vmid] = halted_by(session, guest, asked & {guest.node, start.guest.node})
-                if guest.status == "stopped" and not users[guest.vmid] and not start.move_failed:
-                    worked[guest.vmid] = seconds_worked_after_move(session, guest, asked & {start.guest.node})
-    halted = (guest for guest in current.values() if guest.status in HALTED_IN_BACKUP)
-    in_backup, maybe_in_backup = halted_by_backups(session, halted, seen_at or 0)
-    guests = {guest.vmid: guest for guest in seen.guests} | current
+    restarted = find_restarted_vms(session, running)
+
+    guests = {guest.vmid: guest for guest in reading.listed.guests} | reading.current
     return ClosingLook(
         guests,
         users,
-        seen_at,
+        reading.seen_at,
         in_backup=in_backup,
         maybe_in_backup=maybe_in_backup,
-        restarted=find_restarted_vms(session, running),
+        restarted=restarted,
         worked_s=worked,
     )
+
+
+def _read_who_halted(
+    session: Session, starts: Collection[GuestStart], reading: _GuestReading
+) -> tuple[dict[int, str], dict[int, int]]:
+    """Return by VMID who has halted the guests that no longer run, and else for how long they ran after their move."""
+    users, worked = {}, {}
+    for start in starts:
+        guest = reading.current.get(start.guest.vmid)
+        if not guest or guest.condition is Condition.RUNNING or not start.ran:
+            continue
+        with ignoring(ApiError):
+            users[guest.vmid] = halted_by(session, guest, reading.asked & {guest.node, start.guest.node})
+            if guest.status == "stopped" and not users[guest.vmid] and not start.move_failed:
+                worked[guest.vmid] = seconds_worked_after_move(session, guest, reading.asked & {start.guest.node})
+    return users, worked
 
 
 def close_run(session: Session, starts: Collection[GuestStart]) -> tuple[dict[int, GuestEnd], list[str]]:
