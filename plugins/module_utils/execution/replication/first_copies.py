@@ -8,7 +8,7 @@ storage of their nodes. If space may get short, 1 for each of their guests, and 
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from ...api import read
@@ -62,27 +62,48 @@ def count_first_copies(
     new = group_by_key((target, plan.guest) for plan in plans for target in plan.first_copies if plan.online(target))
     if not new:
         return found
+
     guests = {guest.vmid: guest for guest in resources.guests}
-    online = {node.name for node in resources.nodes if node.online}
-    # The settings of a job may name a node that its guest has left.
     jobs = [job for job in read.replication_jobs(session) if job.target in new and job.guest in guests]
-    unsynced = read_unsynced(session, {guests[job.guest].node for job in jobs} & online)
-    coming = [job for there in unsynced.values() for job in there]
-    unread = [job for job in jobs if guests[job.guest].node not in unsynced and not (job.disabled or job.removing)]
+    coming, unread = _read_coming_copies(session, resources, guests, jobs)
     if coming:
         # Their volumes grow.
         session.zvols.clear()
+
     reading = _Reading(session, found, guests=guests, unread=unread)
     for target, own in new.items():
-        others = [job for job in coming if job.target == target and job.guest in guests]
-        own_storages = {disk.storage for guest in own for disk in replicated_disks(state, guest.vmid)}
-        pools = group_by_key((pool_of(item, target), item) for item in state.storages if item.type == ZFS)
-        for storages in pools.values():
-            name = next((item.id for item in storages if item.id in own_storages), "")
-            status = state.storage_on(name, target)
-            if status is not None and status.active and any(job.target == target for job in jobs):
-                reading.count(status, storages, others, own)
+        if any(job.target == target for job in jobs):
+            _count_on_target(reading, state, target, own, coming)
     return found
+
+
+def _read_coming_copies(
+    session: Session, resources: Resources, guests: Mapping[int, Guest], jobs: Sequence[ReplicationJob]
+) -> tuple[list[ReplicationJob], list[ReplicationJob]]:
+    """Ask the nodes that run these jobs. Return all their jobs without a first copy, and the jobs of silent nodes."""
+    online = {node.name for node in resources.nodes if node.online}
+    # The settings of a job may name a node that its guest has left.
+    sources = {guests[job.guest].node for job in jobs}
+    unsynced = read_unsynced(session, sources & online)
+
+    coming = [job for there in unsynced.values() for job in there]
+    unread = [job for job in jobs if guests[job.guest].node not in unsynced and not (job.disabled or job.removing)]
+    return coming, unread
+
+
+def _count_on_target(
+    reading: _Reading, state: ClusterState, target: str, own: Sequence[Guest], coming: Sequence[ReplicationJob]
+) -> None:
+    """Count the coming copies on each active pool of a node that gets disks of the guests in ``own``."""
+    others = [job for job in coming if job.target == target and job.guest in reading.guests]
+    own_storages = {disk.storage for guest in own for disk in replicated_disks(state, guest.vmid)}
+    pools = group_by_key((pool_of(item, target), item) for item in state.storages if item.type == ZFS)
+
+    for storages in pools.values():
+        name = next((item.id for item in storages if item.id in own_storages), "")
+        status = state.storage_on(name, target)
+        if status is not None and status.active:
+            reading.count(status, storages, others, own)
 
 
 def read_unsynced(session: Session, nodes: Iterable[str]) -> dict[str, list[ReplicationJob]]:
