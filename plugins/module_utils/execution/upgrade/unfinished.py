@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import uuid
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
@@ -136,6 +137,23 @@ def _from_files(task: UpgradeTask) -> UnfinishedUpgrade | None:
 
 def _drain_journal(task: UpgradeTask, node: str) -> Path:
     return task.journal_path.with_name(f"drain-{node}.jsonl")
+
+
+def new_upgrade(task: UpgradeTask) -> UnfinishedUpgrade:
+    """Return an upgrade that has no nodes and no record yet."""
+    request = task.request
+    inherited = request.batch.versions if request.batch else {}
+    return UnfinishedUpgrade(
+        UpgradeProgress(uuid.uuid4().hex[:12], {}, request.choices, versions={**inherited, **request.versions})
+    )
+
+
+def joining_nodes(task: UpgradeTask, earlier: UpgradeProgress) -> list[str]:
+    """Return the nodes of the play's batch that the upgrade which it resumes does not have."""
+    batch = task.request.batch
+    if not batch:
+        return []
+    return [name for name in batch.nodes if name not in earlier.nodes]
 
 
 def acquire(task: UpgradeTask, found: UnfinishedUpgrade) -> UpgradeRun:
