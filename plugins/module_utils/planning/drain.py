@@ -16,7 +16,7 @@ from ..checks.pinned import PINNED, STAY, UNPROVEN, no_target_finding, pinned_fi
 from ..checks.restarts import HA_LIMIT
 from ..common.propstring import natural_sort_key
 from ..model.cluster.condition import Condition
-from ..model.cluster.resources import Guest
+from ..model.cluster.resources import Guest, Node
 from ..model.guests.placement import Placement
 from ..model.ha.manager import MAY_START
 from ..model.moves.move import MoveFacts
@@ -32,7 +32,7 @@ from .placement.estimate import Rates
 from .placement.home import Homes, terraform_warnings
 from .placement.moves import find_node, judge_cluster_scope
 from .placement.placed import HeldGuest
-from .placement.plan import Bounds, Fate, How, Plan, Stay, Step, StepKind, fingerprint
+from .placement.plan import Bounds, Fate, How, Move, Plan, Stay, Step, StepKind, fingerprint
 from .placement.plan_findings import plan_findings
 from .placement.policy import Pinned, Policy
 from .placement.proof import verify_plan
@@ -46,7 +46,7 @@ from .placement.relaxing import (
 from .placement.servers import check_servers_of_plan
 from .placement.shutdowns import OF_ANY_SHUTDOWN, judge_shutdowns
 from .placement.stayers import choose_stayers
-from .placement.steps import schedule_moves
+from .placement.steps import TimedMoves, schedule_moves
 from .placement.targets import TargetSearch
 from .placement.versions import node_versions, nodes_without_return
 
@@ -96,82 +96,49 @@ def judge_drain(state: ClusterState, node: str, policy: Policy) -> JudgedPlan:
 
 def _plan_and_judge(state: ClusterState, node: str, policy: Policy) -> JudgedPlan:
     """Place and schedule the moves that empty a node, and return the plan with its findings."""
-    source, options = find_node(state, node), policy.judge
-    targets = [find_node(state, name) for name in policy.to] if policy.to is not None else state.nodes
-    cluster_findings = judge_cluster_scope(
-        state, options, {node, *(item.name for item in targets)}, state.guests_on(node)
-    )
+    options = policy.judge
+    source = find_node(state, node)
+    cluster_findings = _judge_source_and_targets(state, node, policy)
     rates = Rates.of(state, options.thresholds)
-    # Guests had better go where they can return from, and not to a node that somebody has emptied.
-    placing = TargetSearch(
-        state,
-        node,
-        Affinity.of(state, options),
-        policy=policy,
-        levels=node_versions(state, releases_only=True),
-        worse=nodes_without_return(state, node) | {work.subject for work in state.work if work.emptied},
-    )
-    placing.place()
-    choose_stayers(placing)
+
+    placing = _place_guests(state, node, policy)
     budgets = budgets_of(state.guests, policy.max_down)
     timed = schedule_moves(placing.placed.values(), rates, policy.limits, budgets=budgets, homes=Homes(options.homes))
     if not timed.moves:
         # Nothing is sent.
         cluster_findings = [item for item in cluster_findings if not item.id.startswith("network-")]
+
     problems = findings_as_sentences(options.blocking(cluster_findings))
     if placing.held and not source.online:
         why = UNREPORTED if source.status == "unknown" else dead_node_remedy(node)
         problems.append(f"{node} is {source.status}: {why}.")
-    findings = [finding for item in placing.placed.values() for finding in item.judged.findings]
-    # A rule that refuses a request does not hold a guest that the plan has placed in another way.
-    findings = [finding for finding in findings if not options.blocking([finding])] + cluster_findings
-    findings = [finding for finding in findings if finding.id not in CONSENTS]
-    held = []
-    for item in placing.held.values():
-        causes = _why_guest_stays(placing, item)
-        blocking = options.blocking(causes)
-        cause = item.why.most_common_cause(finding for finding in blocking if finding.id != PINNED.id)
-        stay = stay_of(item, 1, policy, cause)
-        held.append(stay)
-        if stay.fate is Fate.STAYS and source.online:
-            causes = [replace(found, severity=Severity.WARN) if found in blocking else found for found in causes]
-        findings += causes
-        is_blocked = bool(blocking) or STAY in stay.findings
-        if is_blocked and stay.fate is Fate.HOLDS and policy.pinned is not Pinned.SKIP:
-            problems.append(stay.problem)
+    findings = _findings_of_moves(placing, cluster_findings, policy)
+
+    held, causes, holding = _judge_held_guests(placing, source, policy)
+    problems += holding
+    findings += causes
+
     held, shutdowns = judge_shutdowns(state, policy, timed.moves, held)
     problems += findings_as_sentences(options.blocking(shutdowns))
+    findings += shutdowns
     # The plan has HA's time limits in one line.
-    findings = [finding for finding in (*findings, *shutdowns) if finding.id != HA_LIMIT.id]
+    findings = [finding for finding in findings if finding.id != HA_LIMIT.id]
+
     problems += budget_problems(state.guests, policy, timed.moves, held)
-    problems += [
-        f"{move.label} is excluded, but an HA rule migrates it with its partners; exclude all of them, or none."
-        for move in timed.moves
-        if move.guest in policy.exclude
-    ]
-    leaving = sorted(move.guest for move in timed.moves if move.source == node)
-    cheapest = cheapest_moves(placing.movers, (placing.placed[vmid].judged.facts for vmid in leaving), rates).values()
-    bounds = Bounds(
-        len(cheapest), sum(item.bytes for item in cheapest), seconds_at_least(cheapest, rates, policy.limits)
-    )
-    step = Step(
-        number=1,
-        node=node,
-        kind=StepKind.DRAIN,
-        moves=tuple(move.id for move in timed.moves),
-        seconds=timed.end,
-        at_least=bounds.seconds,
-        bytes=sum(move.bytes for move in timed.moves),
-        maintenance=any(move.how is How.MAINTENANCE for move in timed.moves) or bool(state.ha_resources),
-        before=version_of(state, node),
-    )
+    problems += _exclusion_problems(timed.moves, policy)
+
+    bounds = _lower_bounds(placing, node, timed.moves, rates, policy)
+    step = _drain_step(state, node, timed, bounds)
     servers = list(check_servers_of_plan(state, [step], held))
     problems += findings_as_sentences(options.blocking(servers))
     findings += servers
+
     proof = verify_plan(state, timed.moves, (step,), policy, held, releases_only=True)
     broken = [UNPROVEN.found(sentence.rstrip("."), node=node) for sentence in proof.broken]
     if options.blocking(broken):
         problems += proof.broken
+    findings += broken
+
     plan = Plan(
         "drain",
         fingerprint(state),
@@ -195,7 +162,96 @@ def _plan_and_judge(state: ClusterState, node: str, policy: Policy) -> JudgedPla
         problems=tuple(problems),
     )
     facts = {vmid: item.judged.facts for vmid, item in placing.placed.items()}
-    return JudgedPlan(plan, facts, (*findings, *broken))
+    return JudgedPlan(plan, facts, tuple(findings))
+
+
+def _judge_source_and_targets(state: ClusterState, node: str, policy: Policy) -> list[Finding]:
+    """Return the findings about the cluster that concern the node, or a node that may take its guests."""
+    targets = [find_node(state, name) for name in policy.to] if policy.to is not None else state.nodes
+    concerned = {node, *(item.name for item in targets)}
+    return judge_cluster_scope(state, policy.judge, concerned, state.guests_on(node))
+
+
+def _place_guests(state: ClusterState, node: str, policy: Policy) -> TargetSearch:
+    """Choose a target for each guest of the node, or let it stay."""
+    # Guests had better go where they can return from, and not to a node that somebody has emptied.
+    placing = TargetSearch(
+        state,
+        node,
+        Affinity.of(state, policy.judge),
+        policy=policy,
+        levels=node_versions(state, releases_only=True),
+        worse=nodes_without_return(state, node) | {work.subject for work in state.work if work.emptied},
+    )
+    placing.place()
+    choose_stayers(placing)
+    return placing
+
+
+def _findings_of_moves(placing: TargetSearch, cluster_findings: list[Finding], policy: Policy) -> list[Finding]:
+    """Return what is reported about the guests that have a target, and about the cluster."""
+    findings = [finding for item in placing.placed.values() for finding in item.judged.findings]
+    # A rule that refuses a request does not hold a guest that the plan has placed in another way.
+    findings = [finding for finding in findings if not policy.judge.blocking([finding])]
+    findings += cluster_findings
+    return [finding for finding in findings if finding.id not in CONSENTS]
+
+
+def _judge_held_guests(
+    placing: TargetSearch, source: Node, policy: Policy
+) -> tuple[list[Stay], list[Finding], list[str]]:
+    """Return what becomes of the guests that cannot leave, the findings that keep them, and the plan's problems."""
+    stays = []
+    findings = []
+    problems = []
+    for item in placing.held.values():
+        causes = _why_guest_stays(placing, item)
+        blocking = policy.judge.blocking(causes)
+        cause = item.why.most_common_cause(finding for finding in blocking if finding.id != PINNED.id)
+        stay = stay_of(item, 1, policy, cause)
+        stays.append(stay)
+
+        if stay.fate is Fate.STAYS and source.online:
+            causes = [replace(found, severity=Severity.WARN) if found in blocking else found for found in causes]
+        findings += causes
+
+        is_blocked = bool(blocking) or STAY in stay.findings
+        if is_blocked and stay.fate is Fate.HOLDS and policy.pinned is not Pinned.SKIP:
+            problems.append(stay.problem)
+    return stays, findings, problems
+
+
+def _exclusion_problems(moves: Iterable[Move], policy: Policy) -> list[str]:
+    """Return a problem for each excluded guest that would move."""
+    return [
+        f"{move.label} is excluded, but an HA rule migrates it with its partners; exclude all of them, or none."
+        for move in moves
+        if move.guest in policy.exclude
+    ]
+
+
+def _lower_bounds(placing: TargetSearch, node: str, moves: Iterable[Move], rates: Rates, policy: Policy) -> Bounds:
+    """Return the moves, bytes and time that any plan needs for the guests that leave the node."""
+    leaving = sorted(move.guest for move in moves if move.source == node)
+    facts = [placing.placed[vmid].judged.facts for vmid in leaving]
+    cheapest = cheapest_moves(placing.movers, facts, rates).values()
+    least_bytes = sum(item.bytes for item in cheapest)
+    return Bounds(len(cheapest), least_bytes, seconds_at_least(cheapest, rates, policy.limits))
+
+
+def _drain_step(state: ClusterState, node: str, timed: TimedMoves, bounds: Bounds) -> Step:
+    """Return the only step of a drain's plan."""
+    return Step(
+        number=1,
+        node=node,
+        kind=StepKind.DRAIN,
+        moves=tuple(move.id for move in timed.moves),
+        seconds=timed.end,
+        at_least=bounds.seconds,
+        bytes=sum(move.bytes for move in timed.moves),
+        maintenance=any(move.how is How.MAINTENANCE for move in timed.moves) or bool(state.ha_resources),
+        before=version_of(state, node),
+    )
 
 
 def _why_guest_stays(placing: TargetSearch, held: HeldGuest) -> list[Finding]:
