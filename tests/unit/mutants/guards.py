@@ -160,7 +160,10 @@ BY_CONCERN = {
     "tasks": {"api/task_list.py": "good bad since after succeeded not_failed"},
     "closing look": {
         "model/verdicts/final_state.py": "_classify_end _external_halt_reason _is_moving",
-        "planning/placement/verdict.py": "drain_verdict _why_backup_may_start",
+        "planning/placement/verdict.py": (
+            "drain_verdict _ended_moves _left_guests _fatal_ends _closing_warnings _is_empty _result_rows"
+            " _why_backup_may_start"
+        ),
         "execution/guest/halted.py": "halted_by halted_by_backups _backup_log_shows_halt",
         "execution/guest/paused.py": "noted_as_running _nobody_has_paused",
     },

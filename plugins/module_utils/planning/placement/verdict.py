@@ -115,45 +115,78 @@ class DrainVerdict:
 
 def drain_verdict(goal: DrainGoal, history: DrainHistory, look: ClosingLook) -> DrainVerdict:
     """Decide from the last reading of the cluster whether a drain or return has reached its goal."""
-    # A guest that HA has brought back has moved twice from the same node. The last move counts.
-    last = {(entry.move.guest, entry.move.source): entry for entry in history.entries}
-    entries = [entry for entry in last.values() if not entry.open]
+    entries = _ended_moves(history)
     failed = {entry.move.guest for entry in entries if entry.stage == FAILED}
-    left = [
-        _explain_left_guest(goal, history, look, guest) for guest in look.guests.values() if guest.node in goal.nodes
-    ]
+    left = _left_guests(goal, history, look)
+
     ends = [look.end_of(start) for start in goal.starts]
-    fatal = [end for end in ends if end.failed and end.guest.vmid not in failed and not _is_excused(goal, end)]
+    fatal = _fatal_ends(goal, ends, failed)
     harmed = [end for end in ends if end.guest.vmid in failed]
-    failures = [
-        _describe_failed_moves(goal, entries, left, look, history.not_stopped) + start_instructions(harmed),
-        describe_failed_guests(fatal),
-    ]
+    of_moves = _describe_failed_moves(goal, entries, left, look, history.not_stopped) + start_instructions(harmed)
+    of_guests = describe_failed_guests(fatal)
     if look.problem:
-        failures[1] = f"The cluster could not be read at the end: {look.problem}"
+        of_guests = f"The cluster could not be read at the end: {look.problem}"
+
     lost = _lost_protection(history, look)
-    warnings = [f"{loss.message}." for loss in lost]
-    warnings += [f"{end.sentence}." for end in ends if end.sentence and end not in fatal[:1] and not look.problem]
+    warnings = _closing_warnings(look, lost, ends, fatal)
+    for end in ends:
+        lost += end.lost
+
     busy = [item.guest for item in left if item.busy]
-    empty: bool | None = not (busy or failed or history.cut_short or look.problem)
-    if empty and history.hidden:
-        empty = None
+    empty = _is_empty(history, look, busy, failed)
+    if empty is None:
         warnings.append(
             f"It is unknown whether {', '.join(goal.nodes)} is empty, because this account has NoAccess on"
             f" {history.hidden}. Look at qm list and pct list there before you switch it off."
         )
-    lost += [loss for end in ends for loss in end.lost]
-    losses = group_by_key((loss.vmid, loss) for loss in lost)
+
     return DrainVerdict(
         empty=empty,
-        moves=tuple(_result_row(entry, look, losses.get(entry.move.guest, [])) for entry in entries),
+        moves=_result_rows(entries, look, lost),
         left=tuple(left),
         in_the_way=tuple(guest.label for guest in busy if _is_in_the_way(goal, guest)),
         ends=tuple(ends),
         lost=tuple(lost),
         warnings=tuple(warnings),
-        failure=" ".join(filter(None, failures)),
+        failure=" ".join(filter(None, (of_moves, of_guests))),
     )
+
+
+def _ended_moves(history: DrainHistory) -> list[DrainMove]:
+    """Return the moves that count for the result."""
+    # A guest that HA has brought back has moved twice from the same node. The last move counts.
+    last = {(entry.move.guest, entry.move.source): entry for entry in history.entries}
+    return [entry for entry in last.values() if not entry.open]
+
+
+def _left_guests(goal: DrainGoal, history: DrainHistory, look: ClosingLook) -> list[LeftGuest]:
+    """Return the guests that are still on the nodes, each with its reason."""
+    on_nodes = [guest for guest in look.guests.values() if guest.node in goal.nodes]
+    return [_explain_left_guest(goal, history, look, guest) for guest in on_nodes]
+
+
+def _fatal_ends(goal: DrainGoal, ends: Sequence[GuestEnd], failed: Container[int]) -> list[GuestEnd]:
+    """Return the ends of guests that fail the run, although their moves have not failed."""
+    return [end for end in ends if end.failed and end.guest.vmid not in failed and not _is_excused(goal, end)]
+
+
+def _closing_warnings(
+    look: ClosingLook, lost: Sequence[Loss], ends: Sequence[GuestEnd], fatal: Sequence[GuestEnd]
+) -> list[str]:
+    """Return the warnings about lost protection and about the ends of guests, except the first that is fatal."""
+    warnings = [f"{loss.message}." for loss in lost]
+    if not look.problem:
+        warnings += [f"{end.sentence}." for end in ends if end.sentence and end not in fatal[:1]]
+    return warnings
+
+
+def _is_empty(history: DrainHistory, look: ClosingLook, busy: Sequence[Guest], failed: Collection[int]) -> bool | None:
+    """Return whether the nodes are empty; None if they seem so, but guests may be hidden from the account."""
+    if busy or failed or history.cut_short or look.problem:
+        return False
+    if history.hidden:
+        return None
+    return True
 
 
 def _is_excused(goal: DrainGoal, end: GuestEnd) -> bool:
@@ -164,6 +197,12 @@ def _is_excused(goal: DrainGoal, end: GuestEnd) -> bool:
 def _is_in_the_way(goal: DrainGoal, guest: Guest) -> bool:
     """Return whether a remaining guest is neither excluded nor about to leave by HA maintenance mode."""
     return guest.vmid not in goal.excluded and not (goal.maintenance_follows and guest.managed)
+
+
+def _result_rows(entries: Sequence[DrainMove], look: ClosingLook, lost: Sequence[Loss]) -> tuple[dict[str, Any], ...]:
+    """Return the result's rows for the moves, each with what its guest has lost."""
+    losses = group_by_key((loss.vmid, loss) for loss in lost)
+    return tuple(_result_row(entry, look, losses.get(entry.move.guest, [])) for entry in entries)
 
 
 def _result_row(entry: DrainMove, look: ClosingLook, lost: Sequence[Loss]) -> dict[str, Any]:
