@@ -225,41 +225,82 @@ def _lost_protection(history: DrainHistory, look: ClosingLook) -> list[Loss]:
     return found
 
 
+@dataclass(frozen=True, slots=True)
+class _WhyLeft:
+    """The fields of a :class:`LeftGuest` that follow from its reason."""
+
+    why: str
+    remedy: str = "run this again"
+    fate: Fate = Fate.HOLDS
+    leaves_later: bool = False
+    in_backup: bool = False
+
+
 def _explain_left_guest(goal: DrainGoal, history: DrainHistory, look: ClosingLook, guest: Guest) -> LeftGuest:
     """Return why a guest is still on the node."""
-    entry = next((entry for entry in reversed(history.entries) if entry.move.guest == guest.vmid), None)
-    stay = next((stay for stay in history.stays if stay.guest == guest.vmid), None)
     backup = _why_backup_may_start(look, guest)
-    why = "it appeared on the node during the run"
-    remedy = "run this again"
-    fate = Fate.HOLDS
-    leaves_later = in_backup = False
-    if guest.vmid in history.not_stopped:
-        why, remedy = history.not_stopped[guest.vmid], "give it more time, or shut it down by hand"
-    elif entry is not None and entry.stage == MAINTENANCE and entry.asked:
-        why, remedy, leaves_later = f"HA is migrating it to {entry.target}", _LEAVES_LATER, True
-    elif entry is not None and entry.stage == MAINTENANCE:
-        why, remedy, leaves_later = "an HA rule prefers this node", _LEAVES_LATER, True
-    elif entry is not None and entry.stage == FAILED:
-        why, remedy = str(entry.row.get("msg", entry.why)), "fix the cause and run this again"
-    elif guest.vmid in goal.excluded:
-        why, remedy, fate = EXCLUDED, "", Fate.STAYS
-    elif backup and (stay is None or stay.fate is Fate.STAYS):
-        why, remedy, in_backup = backup, _AFTER_BACKUP, True
-    elif stay is not None and stay.fate is Fate.STAYS and guest.condition is Condition.RUNNING:
-        why = "it was started during the run"
-    elif stay is not None:
-        why, remedy, fate = stay.why, stay.remedy, stay.fate
-    elif guest.managed and goal.maintenance_follows:
-        why, remedy, leaves_later = "HA has just migrated it there", _LEAVES_LATER, True
-    elif guest.managed:
-        why, remedy = f"HA or someone else has just migrated it there; {_CAME_BACK}", _CAME_BACK
-    is_kept_source = guest.maybe_moved_away and fate is Fate.STAYS and guest.vmid not in history.in_transit
-    ha_starts_it = guest.hastate in MAY_START and fate is Fate.HOLDS
-    moving = ha_starts_it or bool(backup) or (guest.lock == "migrate" and not is_kept_source)
+    reason = _why_attempt_left_it(history, guest)
+    if reason is None:
+        reason = _why_it_was_to_stay(goal, history, guest, backup)
+    if reason is None:
+        reason = _why_it_has_arrived(goal, guest)
+
+    is_kept_source = guest.maybe_moved_away and reason.fate is Fate.STAYS and guest.vmid not in history.in_transit
+    is_migrating = guest.lock == "migrate" and not is_kept_source
+    ha_starts_it = guest.hastate in MAY_START and reason.fate is Fate.HOLDS
     return LeftGuest(
-        guest=guest, moving=moving, fate=fate, why=why, remedy=remedy, leaves_later=leaves_later, in_backup=in_backup
+        guest=guest,
+        moving=ha_starts_it or bool(backup) or is_migrating,
+        fate=reason.fate,
+        why=reason.why,
+        remedy=reason.remedy,
+        leaves_later=reason.leaves_later,
+        in_backup=reason.in_backup,
     )
+
+
+def _why_attempt_left_it(history: DrainHistory, guest: Guest) -> _WhyLeft | None:
+    """Return the reason if the guest's shutdown or last move has failed, or its move is left to maintenance mode."""
+    if guest.vmid in history.not_stopped:
+        return _WhyLeft(history.not_stopped[guest.vmid], "give it more time, or shut it down by hand")
+
+    entry = next((entry for entry in reversed(history.entries) if entry.move.guest == guest.vmid), None)
+    if entry is None:
+        return None
+    if entry.stage == MAINTENANCE and entry.asked:
+        return _WhyLeft(f"HA is migrating it to {entry.target}", _LEAVES_LATER, leaves_later=True)
+    if entry.stage == MAINTENANCE:
+        return _WhyLeft("an HA rule prefers this node", _LEAVES_LATER, leaves_later=True)
+    if entry.stage == FAILED:
+        return _WhyLeft(str(entry.row.get("msg", entry.why)), "fix the cause and run this again")
+    return None
+
+
+def _why_it_was_to_stay(goal: DrainGoal, history: DrainHistory, guest: Guest, backup: str) -> _WhyLeft | None:
+    """Return the reason if the user, a backup or the plan keeps the guest on the node.
+
+    :param backup: why a backup may start the guest; empty if none can.
+    """
+    if guest.vmid in goal.excluded:
+        return _WhyLeft(EXCLUDED, "", Fate.STAYS)
+
+    stay = next((stay for stay in history.stays if stay.guest == guest.vmid), None)
+    if backup and (stay is None or stay.fate is Fate.STAYS):
+        return _WhyLeft(backup, _AFTER_BACKUP, in_backup=True)
+    if stay is None:
+        return None
+    if stay.fate is Fate.STAYS and guest.condition is Condition.RUNNING:
+        return _WhyLeft("it was started during the run")
+    return _WhyLeft(stay.why, stay.remedy, stay.fate)
+
+
+def _why_it_has_arrived(goal: DrainGoal, guest: Guest) -> _WhyLeft:
+    """Return the reason for a guest that nothing kept on the node, so that it must have come there."""
+    if not guest.managed:
+        return _WhyLeft("it appeared on the node during the run")
+    if goal.maintenance_follows:
+        return _WhyLeft("HA has just migrated it there", _LEAVES_LATER, leaves_later=True)
+    return _WhyLeft(f"HA or someone else has just migrated it there; {_CAME_BACK}", _CAME_BACK)
 
 
 def _why_backup_may_start(look: ClosingLook, guest: Guest) -> str:
