@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Container
+from collections.abc import Container, Iterable
 from contextlib import ExitStack
 from dataclasses import replace
 from typing import Any
@@ -17,6 +17,7 @@ from ...common.spelling import match_ignoring_case
 from ...model.cluster.resources import Node, Resources
 from ...model.records.record import HELD, WorkRecord
 from ...model.records.recovery import KIND, holding_recovery_node, with_holder
+from ...model.replication.jobs import ReplicationJob
 from ...model.state import ClusterState
 from ...model.verdicts.final_state import GuestStart, describe_failed_guests
 from ...planning.loans.loan import held_jobs, loans_of
@@ -73,32 +74,22 @@ def _run_recovery(
     session: Session, request: RecoveryRequest, host: Host, report: Report, check: bool
 ) -> dict[str, Any]:
     """Read the cluster, carry out the requested state under its record, and return the result."""
-    uses = ["recover_node"]
-    if request.state == "returned" and request.move_home:
-        uses.append("recover_node.returned")
-    require_privileges(read_rights(session), uses, "to recover a node")
+    _require_privileges_for(session, request)
     session = with_trusted_hosts(session, request.node, said_dead=request.state == "recovered")
-    more_parts = ["backup"] if request.state == "retired" else []
-    state = read_state(session, *more_parts)
-    if request.state == "recovered":
-        state = _with_removed_nodes(state)
-    seen = Resources(state.guests, state.nodes)
+    state = _read_cluster(session, request)
+
     records = Records(session, place=request.record, needs_quorum=False)
     node = match_ignoring_case(request.node, [item.name for item in state.nodes])
     record = session.retry(lambda: records.find(KIND, node))
     jobs = [job for job in state.replication_jobs if node in (job.source, job.target)]
     # The administrator may have removed it from the cluster already.
     if request.state in ("recovered", "returned") or not (record or jobs or _was_removed(session, state, node)):
-        find_node(seen, node)
-    request = replace(
-        request,
-        node=node,
-        to=tuple(find_node(seen, name).name for name in request.to),
-        powered_off=tuple(node if name == node else find_node(seen, name).name for name in request.powered_off),
-    )
+        find_node(Resources(state.guests, state.nodes), node)
+    request = _with_exact_names(request, state, node)
+
     records.require_available(record, take_over=request.take_over, discard=request.state == "abandoned")
-    if replicated := list(filter(None, {state.guest(job.guest) for job in jobs})):
-        check_rights(session, replicated)
+    _require_rights_to_jobs(session, state, jobs)
+
     with ExitStack() as stack:
         recovery = Recovery(
             session=session,
@@ -112,32 +103,93 @@ def _run_recovery(
             stack=stack,
         )
         try:
-            recovery.review_debts()
-            actions = {
-                "recovered": recover,
-                "returned": reintegrate_node,
-                "retired": retire_node,
-                "abandoned": _abandon,
-            }
-            actions[request.state](recovery)
-            if recovery.unheld:
-                recovery.result.failures.append(recovery.unheld)
-            if record is not None and recovery.record.settled and not check and request.state != "abandoned":
-                # Releasing removes an empty record that an interrupted run has left.
-                recovery.require_lease()
-            update_reminders(recovery)
-            if not check:
-                _check_guests_at_end(recovery, ran={guest.vmid for guest in state.guests if guest.running})
-                _release_after_success(recovery)
+            _carry_out(recovery, state, was_recorded=record is not None)
         except MobilityError as error:
-            if isinstance(error, ApiError | Lost) and jobs and request.state == "recovered" and node in state.offline:
-                error.message += f" Keep {node} off until this succeeds: replication may overwrite what it wrote last."
-            if (recovery.result.changed or isinstance(error, ApiError)) and not check:
-                changed = recovery.result.changed or bool(error.details.get("changed"))
-                error.details |= {"changed": changed, "guests": recovery.result.as_dict(check)["guests"]}
+            _explain_failure(error, recovery, state, has_jobs=bool(jobs))
             raise
-    result = recovery.result.as_dict(check) | {"node": node, "held": sorted(held_jobs(recovery.record))}
-    if result["problems"] and not check:
+    return _result_of(recovery)
+
+
+def _require_privileges_for(session: Session, request: RecoveryRequest) -> None:
+    uses = ["recover_node"]
+    if request.state == "returned" and request.move_home:
+        uses.append("recover_node.returned")
+    require_privileges(read_rights(session), uses, "to recover a node")
+
+
+def _read_cluster(session: Session, request: RecoveryRequest) -> ClusterState:
+    """Return the cluster as the requested state has to see it."""
+    more_parts = ["backup"] if request.state == "retired" else []
+    state = read_state(session, *more_parts)
+    if request.state == "recovered":
+        return _with_removed_nodes(state)
+    return state
+
+
+def _with_exact_names(request: RecoveryRequest, state: ClusterState, node: str) -> RecoveryRequest:
+    """Return the request with its nodes spelt as in the cluster. Only ``node`` need not be a member."""
+    seen = Resources(state.guests, state.nodes)
+    targets = tuple(find_node(seen, name).name for name in request.to)
+    powered_off = tuple(node if name == node else find_node(seen, name).name for name in request.powered_off)
+    return replace(request, node=node, to=targets, powered_off=powered_off)
+
+
+def _require_rights_to_jobs(session: Session, state: ClusterState, jobs: Iterable[ReplicationJob]) -> None:
+    """Require the privileges to change the replication jobs, as far as their guests exist."""
+    guests = {state.guest(job.guest) for job in jobs}
+    replicated = list(filter(None, guests))
+    if replicated:
+        check_rights(session, replicated)
+
+
+def _carry_out(recovery: Recovery, before: ClusterState, *, was_recorded: bool) -> None:
+    """Do what the requested state asks for, and end the run.
+
+    :param before: the cluster at the start of the run.
+    :param was_recorded: whether an earlier run has left a record.
+    """
+    wanted = recovery.request.state
+    actions = {
+        "recovered": recover,
+        "returned": reintegrate_node,
+        "retired": retire_node,
+        "abandoned": _abandon,
+    }
+    recovery.review_debts()
+    actions[wanted](recovery)
+    if recovery.unheld:
+        recovery.result.failures.append(recovery.unheld)
+
+    if was_recorded and recovery.record.settled and not recovery.check and wanted != "abandoned":
+        # Releasing removes an empty record that an interrupted run has left.
+        recovery.require_lease()
+    update_reminders(recovery)
+    if not recovery.check:
+        _check_guests_at_end(recovery, ran={guest.vmid for guest in before.guests if guest.running})
+        _release_after_success(recovery)
+
+
+def _explain_failure(error: MobilityError, recovery: Recovery, before: ClusterState, *, has_jobs: bool) -> None:
+    """Add to an error whether the node has to stay off, and what the run has done so far.
+
+    :param before: the cluster at the start of the run.
+    :param has_jobs: whether the node is the source or the target of a replication job.
+    """
+    node, result = recovery.node, recovery.result
+    recovers_offline_node = recovery.request.state == "recovered" and node in before.offline
+    if isinstance(error, ApiError | Lost) and has_jobs and recovers_offline_node:
+        error.message += f" Keep {node} off until this succeeds: replication may overwrite what it wrote last."
+
+    if (result.changed or isinstance(error, ApiError)) and not recovery.check:
+        changed = result.changed or bool(error.details.get("changed"))
+        error.details |= {"changed": changed, "guests": result.as_dict(check=False)["guests"]}
+
+
+def _result_of(recovery: Recovery) -> dict[str, Any]:
+    """Return the result of the task. Outside check mode, a problem fails it."""
+    result = recovery.result.as_dict(recovery.check)
+    result |= {"node": recovery.node, "held": sorted(held_jobs(recovery.record))}
+    if result["problems"] and not recovery.check:
         first, *more = result["problems"]
         result |= {
             "failed": True,
