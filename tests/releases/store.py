@@ -54,6 +54,7 @@ SCENES = {
     "partners-drain": ("pve.mobility.evacuate_node -e node=pve1 -e pinned=auto", None),
     "partners-recovery": ("pve.mobility.recover_node -e node=pve1 -e powered_off=pve1", None),
     "balanced-drain": ("pve.mobility.evacuate_node -e node=pve1 -e pinned=auto", "/migrate"),
+    "limited-drain": (DRAIN + " -e bwlimit=100M", "/migrate .*/migrate"),
     "remote-detached": (REMOTE + " -e parallel=1", "/cluster/ha/resources/vm:100"),
     "remote-moving": (REMOTE + " -e parallel=1", "/remote_migrate"),
     "remote-finished": (REMOTE, None),

@@ -57,6 +57,18 @@ def test_borrowed_failback_is_given_back(stored, release, work):
     assert (places(lab), without_failback(lab)) == ({100: "pve1", 101: "pve1"}, [])
 
 
+@pytest.mark.parametrize("release", releases_with("limited-drain"))
+def test_the_options_of_a_killed_drain_are_in_its_command(stored, release):
+    lab = stored("limited-drain")
+    assert [record.format for record in records(lab)] == [11]
+    (work,) = succeeds(lab, "status_info")["work"]
+    assert "-e pinned=stop -e parallel=1 -e bwlimit=102400" in work["command"]
+    assert succeeds(lab, "drain", node="pve1", pinned="stop", take_over=True)["empty"]
+    succeeds(lab, "drain", node="pve1", state="returned")
+    # 101 is on pve3, which runs a newer release.
+    assert {vmid for vmid, node in places(lab).items() if node == "pve1"} == {100, 102, 120}
+
+
 @pytest.mark.parametrize("release", releases_with("balanced-drain"))
 def test_a_paused_balancer_is_resumed(stored, release):
     lab = stored("balanced-drain")
