@@ -31,7 +31,7 @@ def bring_guests_home(run: Recovery, guests: Sequence[Guest], chosen: frozenset[
     """Migrate those of the guests to the returned node that are to go there, and can.
 
     :param chosen: all selected guests. HA may only take these along.
-    :param waiting: the guests whose replication to the node does not work yet.
+    :param waiting: the guests whose replication to the node does not work yet, or that have unsaved data on it.
     """
     homeward = _choose_homeward(run, guests)
 

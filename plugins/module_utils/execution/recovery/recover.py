@@ -113,7 +113,7 @@ def _follow_ha(
 
 
 def _guests_to_restore(run: Recovery, rescues: Sequence[Rescue]) -> list[Casualty]:
-    """Return the guests for which no node was found, except those that may run in another cluster."""
+    """Return the guests for which no node was found. One that may run in another cluster needs ``moved-away``."""
     lost = [rescue.item for rescue in rescues if rescue.state in ("no_copy", "blocked") and not rescue.target]
     return [item for item in lost if not item.elsewhere or "moved-away" in run.request.accept]
 

@@ -167,7 +167,8 @@ def _left_guests(goal: DrainGoal, history: DrainHistory, look: ClosingLook) -> l
 
 def _fatal_ends(goal: DrainGoal, ends: Sequence[GuestEnd], failed: Container[int]) -> list[GuestEnd]:
     """Return the ends of guests that fail the run, although their moves have not failed."""
-    return [end for end in ends if end.failed and end.guest.vmid not in failed and not _is_excused(goal, end)]
+    down = [end for end in ends if end.failed and end.guest.vmid not in failed]
+    return [end for end in down if not _is_excused(goal, end)]
 
 
 def _closing_warnings(
