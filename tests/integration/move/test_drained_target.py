@@ -69,6 +69,12 @@ def test_a_deleted_guest_need_not_come_back(lab):
     assert not is_out_of_service(lab)
 
 
+def test_a_node_is_drained_although_its_guests_have_gone_to_their_earlier_home(lab):
+    succeeds(lab, "drain", node="pve2", to=["pve1"])
+    assert set(places(lab).values()) == {"pve1"}
+    assert {row["subject"]: row["out_of_service"] for row in succeeds(lab, "status_info")["work"]}["pve2"]
+
+
 def test_a_restored_node_is_in_service(lab):
     succeeds(lab, "drain", node="pve1", state="restored")
     assert not is_out_of_service(lab)
