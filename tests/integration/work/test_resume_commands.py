@@ -119,14 +119,31 @@ def test_a_canary_stays_a_canary_until_it_is_done(start):  # noqa: F811
     assert printed(lab) == {"bwlimit": "102400"}
 
 
+def test_the_nodes_that_a_killed_run_has_upgraded_count_against_max_nodes(start):  # noqa: F811
+    lab, rebooted = start(), []
+
+    def kill(step, node):
+        if step == "restart":
+            rebooted.append(node)
+        if rebooted[1:]:
+            raise Killed
+
+    with pytest.raises(Killed):
+        job(lab, before_step=kill, restart_only=True, max_nodes=2, start_until="2030-01-01 09:00").run()
+    assert printed(lab) == {"max_nodes": "1", "start_until": "2030-01-01T09:00"}
+    assert len(job(lab, max_nodes=1, take_over=True).succeed().result["remaining"]) == 1
+
+
 def test_a_recovery_keeps_its_choice_of_guests_but_no_consent():
     lab = recovery_case.dead({vmid: recovery_case.vm() for vmid in (100, 101, 102)})
-    options = {"exclude": "102", "to": ["pve2"], "parallel": 1}
+    options = {"exclude": "102", "to": ["pve2"], "parallel": 8, "parallel_target": 4, "restore_redundancy": True}
     kill_when(lab, lambda: tasks(lab, "qmstart"), lambda: recovery_case.recover(lab, accept=["no-room"], **options))
     lab.first_node = "pve2"
-    assert printed(lab) == {"exclude": "102", "to": "pve2", "parallel": "1"}
+    limits = {"parallel": "8", "parallel_target": "4"}
+    assert printed(lab) == limits | {"exclude": "102", "to": "pve2", "restore_redundancy": "true"}
+    assert any("powered_off" in line for line in succeeds(lab, "status_info")["lines"])
     recovery_case.recover(lab, take_over=True, **options)
-    assert printed(lab) == {"state": "returned", "parallel": "1"}
+    assert printed(lab) == limits | {"state": "returned"}
 
 
 def test_an_edited_record_gets_no_consent_and_no_shell_code_into_the_command():

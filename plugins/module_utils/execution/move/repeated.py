@@ -22,7 +22,7 @@ _LIMITS = tuple(name for name, option in POLICY.items() if not option.safeguard)
 _OF_ONE_RUN = {
     "drain": ("maintenance", "exclude", "drain_node_require_empty"),
     "upgrade": ("max_nodes", "start_until"),
-    "recovery": ("guests", "exclude", "to", "start", "boot_order", "move_home"),
+    "recovery": ("guests", "exclude", "to", "start", "boot_order", "move_home", "restore_redundancy"),
 }
 """These say what one run is to do. They end with its success."""
 _THRESHOLDS = {"drain": "drain_node_thresholds", "upgrade": "rolling_upgrade_thresholds"}
@@ -39,9 +39,11 @@ _DEFAULTS = {
     "max_nodes": "0",
     "start": "auto",
     "move_home": "true",
+    "restore_redundancy": "false",
 }
 _STATE = "state"
 _WORD = re.compile(r"[\w.,=+*?:/%-]+")
+_DATE_AND_BLANK = re.compile(r"^(\d{4}-\d\d-\d\d) ")
 _LONGEST = 2000
 
 
@@ -55,10 +57,16 @@ def options_to_record(kind: str, options: Mapping[str, Any], state: str = "") ->
     given["target_storage"] = [f"{source}:{target}".lstrip(":") for source, target in storages.items()]
     if kind in _THRESHOLDS:
         given[_THRESHOLDS[kind]] = options.get("thresholds")
+    defaults = _DEFAULTS
+    if kind == "recovery":
+        # Its guests may be on any node, so parallel is the default of the other limits.
+        defaults = defaults | dict.fromkeys(("parallel_target", "parallel_cluster"), _as_text(given["parallel"]))
+    if given.get("start_until"):
+        given["start_until"] = _DATE_AND_BLANK.sub(r"\1T", str(given["start_until"]).strip()).replace(" ", "")
     found = {}
     for name, value in given.items():
         text = _as_text(value)
-        if text and text != _DEFAULTS.get(name):
+        if text and text != defaults.get(name):
             found[name] = text if _is_word(text) else name.upper()
     if found and state:
         found[_STATE] = state
@@ -69,6 +77,14 @@ def after_success(record: WorkRecord) -> dict[str, str]:
     """Return the recorded options that outlast a run which has done what it was asked for."""
     lasting = {name: text for name, text in record.options.items() if name not in _OF_ONE_RUN.get(record.kind, ())}
     return lasting if lasting.keys() - {_STATE} else {}
+
+
+def with_nodes_left(record: WorkRecord, max_nodes: int, upgraded: int) -> Mapping[str, str]:
+    """Return the recorded options of an upgrade, with the part of ``max_nodes`` that this run has not used up."""
+    if "max_nodes" not in record.options:
+        return record.options
+    # 0 would mean all nodes.
+    return {**record.options, "max_nodes": str(max(1, max_nodes - upgraded))}
 
 
 def options_to_repeat(record: WorkRecord, state: str = "") -> dict[str, str]:

@@ -43,6 +43,7 @@ from ..guest.debts import review_own_record
 from ..guest.identity import read_occupants
 from ..locate import read_resources, validated_name
 from ..move.policy import resolve_placement
+from ..move.repeated import with_nodes_left
 from ..node.api_hosts import api_nodes
 from ..node.host import Host
 from .journal import VERSION, add_facts, read_journal, write_journal
@@ -155,7 +156,9 @@ class UpgradeRun:
             flags += [RecordFlag(FROM_HA, f"{sid} {state}") for sid, state in node.ha_states.items()]
             flags += [RecordFlag(BOOT_OPTIONS, sid) for sid in node.boot_options]
         flags += [flag for flag in self.lease.record.flags if flag.kind in (RULE_DISABLED, FAILBACK_OFF, BALANCER_OFF)]
+        upgraded = set(self.journal["started"]).intersection(self.progress.nodes_at(NodeStep.DONE))
         self.lease.save(
+            options=with_nodes_left(self.lease.record, self.request.max_nodes, len(upgraded)),
             step=printable_line(describe(self.progress)),
             cordoned=tuple(name for name, node in nodes.items() if node.out_of_service),
             flags=tuple(flags),
