@@ -77,7 +77,7 @@ def test_max_down_only_keeps_containers_away_and_their_partners():
     tagged = CONTAINER | {"tags": ["dns"]}
     rules = {"home": prefers(["vm:100", "vm:101", "ct:200", "ct:201"]), "pair": together(["vm:101", "ct:201"])}
     lab = drained({100: {}, 101: {}, 200: tagged, 201: tagged}, rules, {"max_down": {"dns": 1}})
-    end_mode(lab)
+    assert sum("max_down" in warning for warning in end_mode(lab)["warnings"]) == 1
     assert [vmid for vmid, node in places(lab).items() if node == "pve1"] == [100]
     assert not role(lab, "returned", max_down={"dns": 1}).get("failed")
     assert set(places(lab).values()) == {"pve1"} and not without_failback(lab) and not tasks(lab, "qmshutdown")
