@@ -30,6 +30,11 @@ def with_slow_storages(layout, seed):
 
 
 class Detour(Journey):
+    _was_resumed = False
+
+    def _traits(self):
+        return super()._traits() + (["resumed"] if self._was_resumed else [])
+
     def _revisit(self):
         """A drain ends without ``state=returned``, and a guest is then sent to its node."""
         self.login = self.login.with_shells("ha")
@@ -39,9 +44,8 @@ class Detour(Journey):
         else:
             self._run(lambda user: user.drain_node("restored", **self.limits))
         self.lab.advance(OUTAGE)
-        away = [vmid for vmid, node in self._places().items() if node != SOURCE and self.homes[vmid] == SOURCE]
         others = [vmid for vmid, node in self.homes.items() if node != SOURCE]
-        for vmid in away:
+        for vmid in self.guests_to_migrate():
             self._try("migrate", guest=vmid, target=SOURCE)
         for vmid in others[:1]:
             self._try("migrate", guest=vmid, target=SOURCE, check=True)
@@ -67,6 +71,7 @@ class Detour(Journey):
         self.lab.advance(self.dice.choice((SOON, OUTAGE)))
         rows = self._user().module("status_info")["work"]
         if rows and rows[0]["state"] != "waiting":
+            self._was_resumed = True
             self._run(lambda user: self._paste(user, rows[0]))
             self.lab.advance(OUTAGE)
             self._claim(goals.drained(self.cluster))

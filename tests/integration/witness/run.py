@@ -111,7 +111,7 @@ class Run:
             ),
             "failing starts": "faults" in self.layout,
             f"failed {self.mishap.struck}": bool(self.mishap.struck),
-            "no max_down": not tagged(self.layout),
+            "max_down": bool(tagged(self.layout)),
             "token": bool(self.login.features),
             "token without ha": bool(self.login.features) and "ha" not in self.login.features,
             "inventory": self.login.has_inventory,
