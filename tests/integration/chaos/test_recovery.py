@@ -12,7 +12,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.recovery im
     holds,
     other_holds,
     receivers,
-    recover,
+    rescue,
     run,
     takeover,
 )
@@ -31,13 +31,13 @@ def test_nothing_runs_twice_and_nothing_is_lost(seed):
 @pytest.mark.parametrize(
     ("harm", "first_seed", "guards"),
     [
-        pytest.param("twice", 13, [(recover, "require_off")], marks=pytest.mark.runs_twice),
+        pytest.param("twice", 13, [(rescue, "require_off")], marks=pytest.mark.runs_twice),
         ("mixed", 21, [(takeover, "rollback_commands")]),
         ("lost", 21, [(holds, "holds_for"), (other_holds, "hold_jobs")]),
         ("lost", 50, [(receivers, "parse_receivers")]),
         ("untrue", 11, [(rollback.DiskRollback, "obstacle")]),
         ("stale", 9, [(plan, "why_too_old")]),
-        ("outage", 7, [(recover, "require_quorum"), (recover, "require_fit_to_fence"), (run, "with_trusted_hosts")]),
+        ("outage", 7, [(rescue, "require_quorum"), (rescue, "require_fit_to_fence"), (run, "with_trusted_hosts")]),
         ("forgotten", 3, [(run, "update_reminders")]),
     ],
 )
