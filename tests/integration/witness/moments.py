@@ -24,6 +24,13 @@ _COMMANDS = {
 """The commands in a shell that are writes."""
 
 
+def is_write(method, path):
+    """Return whether a request is known to change the cluster. :param method: ``SH`` if the path is a command."""
+    if method == "SH":
+        return any(re.search(pattern, path) for pattern in _COMMANDS.values())
+    return method != "GET" and not path.endswith("/monitor") and "/agent" not in path
+
+
 @dataclass(frozen=True)
 class Moment:
     """:ivar guest: the one that the run has dealt with last. :ivar target: where it has sent a guest last.
@@ -57,7 +64,7 @@ class Moments:
             return self._moment(f"sh:{kinds[0]}", WRITE, write=_COMMANDS[kinds[0]]) if kinds else None
         if path.startswith("/pools"):
             return self._of_record(method, params)
-        if method == "GET" or path.endswith("/monitor") or "/agent" in path:
+        if not is_write(method, path):
             return None
         target = params.get("target") or params.get("node")
         if target in self._cluster.nodes and target != self._cluster.guest(self._guest).node:

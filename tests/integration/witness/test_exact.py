@@ -57,8 +57,24 @@ def test_the_list_counts_the_runs_of_a_kind_and_marks_the_words():
 
 
 def test_what_differs_after_the_runs_have_parted_is_still_named():
-    ours = [RUN[0], *edited(4, text="changed: false")[2:]]
+    ours = [*RUN[:2], *edited(4, text="changed: false")[3:]]
     assert list(summary({"1/call": changes(ours, RUN)}))[2].strip() == "Then differ: result changed (1)"
+
+
+@pytest.mark.parametrize("delay", [0, 0.5])
+@pytest.mark.parametrize(
+    ("kind", "read"), [(REQUEST, "GET /version"), (REQUEST, "POST /nodes/pve1/qemu/100/monitor"), (SSH, "pve1: uname")]
+)
+def test_a_new_read_hides_no_write_and_no_result(kind, read, delay):
+    rest = [RUN[1], RUN[2]._replace(text="POST /nodes/pve1/qemu/100/migrate target=pve3"), RUN[3]]
+    later = [event._replace(time=event.time + delay) for event in rest]
+    listed = kinds([RUN[0], Event(0, "migrate", kind, read), *later])
+    assert listed[-2:] == ["changed: request POST /nodes/pveN/qemu/N/migrate", "gone: result changed"]
+
+
+def test_a_new_read_stands_for_later_reads():
+    reads = [Event(0, "migrate", REQUEST, f"GET {path}") for path in ("/version", "/nodes")]
+    assert kinds([RUN[0], *reads, *RUN[1:]]) == ["new: request GET /version"]
 
 
 PLANTED = {
