@@ -4,10 +4,12 @@
 
 import os
 from contextlib import contextmanager
+from dataclasses import replace
 from unittest import mock
 
 from tests.helpers.wire import connected, scratch
 from tests.integration.witness.controller import Crashed
+from tests.integration.witness.endless import ENDLESS, Endless, time_limit
 from tests.integration.witness.goals import works
 from tests.integration.witness.judge import MIGRATIONS, Harm, balanced, guest_tasks, partners_left, settings
 from tests.integration.witness.limits import Outages, exceeded_limits, tagged
@@ -39,9 +41,15 @@ class Run:
     def _playing(self):
         with scratch(), connected(self.lab), mock.patch.object(os, "fsync", lambda _file: None):
             try:
-                yield
+                with time_limit(self.lab):
+                    yield
             except Crashed as crash:
                 self.harms.append(Harm("crash", None, str(crash)))
+            except Endless:
+                self.harms.append(ENDLESS)
+                # Beside a release, the task that was broken off must not count as a success.
+                if self.tasks:
+                    self.tasks[-1] = replace(self.tasks[-1], error=ENDLESS.text)
 
     def _say(self, text):
         if self.show:

@@ -16,6 +16,7 @@ from tests.helpers.wire import connected, scratch
 from tests.integration.witness import goals
 from tests.integration.witness.branches import branch, leave
 from tests.integration.witness.controller import Controller, Failed, module_code
+from tests.integration.witness.endless import ENDLESS, Endless, time_limit
 from tests.integration.witness.faults import ABANDON, NOBODY, RECOVER, REPEAT, rows_at
 from tests.integration.witness.judge import Harm, Judge, ignored_guests, needless_moves, settings
 from tests.integration.witness.moments import WRITE, Moments
@@ -46,7 +47,10 @@ class Trial:
         """Return the reasons why each wanted row is wrong, by its name. A right row has none."""
         with tempfile.TemporaryFile("a+") as results, scratch(), connected(self.lab), self._listening():
             try:
-                self._work()
+                with time_limit(self.lab):
+                    self._work()
+            except Endless:
+                self.harms.append(ENDLESS)
             except Exception:
                 if self.fault is None:
                     raise
@@ -286,8 +290,12 @@ def names_of(scene):
     """Return the names of the rows of a scene.
 
     That takes one undisturbed run, which also loads the code that each branch would otherwise load for itself.
+    If that run is endless, it is the only row, because its moments may have no end either.
     """
     names = []
-    Trial(scene, names.append).play()
+    trial = Trial(scene, names.append)
+    trial.play()
+    if ENDLESS in trial.harms:
+        return [f"{trial.row}/{NOBODY}"]
     module_code("recover_node")
     return names
