@@ -35,8 +35,8 @@ def parse_options():
     parser.add_argument("--drawn", type=int, default=0, metavar="N", help="instead, work on so many drawn clusters")
     parser.add_argument("--calls", type=int, default=0, metavar="N", help="instead, make so many drawn calls")
     parser.add_argument("--runs", action="store_true", help="instead, play the named runs, such as 7/drain or 7/call")
-    parser.add_argument("--quiet", action="store_true", help="print no line for each drawn run")
-    parser.add_argument("--list", action="store_true", help="only print the names of the rows")
+    parser.add_argument("--quiet", action="store_true", help="only print a line for those drawn runs that are wrong")
+    parser.add_argument("--list", action="store_true", help="only print the names of the rows or runs")
     parser.add_argument("--show", action="store_true", help="print all that happens in each row")
     parser.add_argument("--login", choices=LOGINS | WITH_HA, help="use this login on each drawn cluster")
     parser.add_argument("--logins", action="store_true", help="instead, run ansible-playbook: RELEASE/LOGIN/WORK")
@@ -129,7 +129,7 @@ def run_and_compare(options, collections):
     for number, name in enumerate(names, 1):
         outcome = outcome_of(name, options, collections)
         counts[outcome.verdict] += 1
-        if not options.quiet:
+        if outcome.verdict == WRONG or not options.quiet:
             print(outcome, flush=True)
         for kept in releases:
             lines, entries = compare(outcome, kept.get(name), kept.release)
@@ -180,6 +180,9 @@ def run_table(options):
 def main():
     options = parse_options()
     gc.set_threshold(50_000)
+    if options.list and not options.is_table:
+        print(*required_runs(options), sep="\n")
+        return 0
     if options.exact:
         return exact.compare_exactly(required_runs(options), options)
     # The collection starts nothing once its parent has ended, and a run in the background outlives its shell.
