@@ -12,7 +12,14 @@ from pathlib import Path
 from tests.integration.witness.outcome import Outcome
 from tools.area import CHECKOUT
 
-COMMITS = {"1.6.0": "749789f4", "1.7.0": "94640fb6", "1.8.0": "530ca277", "1.9.0": "451dd139", "1.10.0": "232e6dbf"}
+COMMITS = {
+    "1.6.0": "749789f4",
+    "1.7.0": "94640fb6",
+    "1.8.0": "530ca277",
+    "1.9.0": "451dd139",
+    "1.10.0": "232e6dbf",
+    "1.11.0": "1c78b20b",
+}
 LAST = list(COMMITS)[-1]
 KEPT = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "pve.mobility/witness")
 _HELPERS = ("as_user", "by_token", "client", "inprocess", "lab_host", "session", "wire", "worker")
