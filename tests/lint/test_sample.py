@@ -2,11 +2,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """A sample can be repeated, and no row is left out for good."""
 
+import re
 from types import SimpleNamespace
 
 import pytest
 
-from tests.helpers.sampling import OUTSIDE_THE_CORE, left_out, quick
+from tests.helpers.sampling import FOLDER_OF, OUTSIDE_THE_CORE, left_out, quick
 from tools import sample as sampling
 from tools.sample import sample
 
@@ -87,3 +88,13 @@ def test_make_test_runs_the_tests_of_the_upgrade_that_start_no_server():
         Item("tests/integration/drift/test_d.py::test_one"),
     ]
     assert quick([*chosen, *others]) == chosen
+
+
+def test_make_test_runs_the_folder_of_each_module_and_role_that_the_readme_calls_core():
+    readme = (sampling.CHECKOUT / "README.md").read_text(encoding="utf-8")
+    (row,) = re.findall(r"^\| Core modules and roles \|.*", readme, re.MULTILINE)
+    assert set(re.findall(r"\[(\w+)", row)) == FOLDER_OF.keys()
+    for folder in FOLDER_OF.values():
+        item = Item(f"tests/integration/{folder}/test_a.py::test_one")
+        assert (sampling.CHECKOUT / "tests/integration" / folder).is_dir()
+        assert quick([item]) == [item]
