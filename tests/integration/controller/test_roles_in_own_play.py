@@ -173,6 +173,63 @@ def test_only_the_hook_that_replaces_a_step_may_mean_the_roles_file(site, name):
     assert site.lab.writes() == []
 
 
+def endings(said):
+    return sorted(re.findall(r"\[WARNING\]: The file of tasks \S*/(\S+) has meta: (\w+)\..* use when\.", said))
+
+
+def write_hook_with_endings(site):
+    """Write hook.yml, whose tasks never run, and return what has to be said of it."""
+    (site.folder / "steps").mkdir()
+    site.write("steps/imported.yml", [{"ansible.legacy.meta": "end_batch"}, {"include_tasks": "nested.yml"}])
+    site.write("steps/nested.yml", [{"action": "meta end_play"}, {"include_tasks": "nested.yml"}])
+    site.write("steps/full.yml", [{"meta": "end_host"}])
+    (site.folder / "steps/broken.yml").write_text("- {")
+    harmless = [{"meta": "reset_connection"}, {"debug": {"msg": "end_play"}}, {"include_tasks": "{{ pve_node }}.yml"}]
+    tasks = [
+        {"meta": "end_host"},
+        {"meta": "end_host"},
+        {"block": harmless, "always": [{"ansible.builtin.meta": "end_role"}]},
+        {"ansible.builtin.import_tasks": "steps/imported.yml"},
+        {"ansible.legacy.include_tasks": {"file": "{{ lookup('env', 'XDG_STATE_HOME') }}/steps/full.yml"}},
+        {"include_tasks": "{{ 'steps' }}/broken.yml"},
+    ]
+    site.write("hook.yml", [{"block": tasks, "when": False}])
+    return [
+        ("full.yml", "end_host"),
+        ("hook.yml", "end_host"),
+        ("hook.yml", "end_role"),
+        ("imported.yml", "end_batch"),
+        ("nested.yml", "end_play"),
+    ]
+
+
+@pytest.mark.always
+def test_an_upgrade_in_batches_warns_once_of_each_meta_that_would_end_it(site):
+    expected = write_hook_with_endings(site)
+    role = UPGRADE | {"rolling_upgrade_before": "hook.yml", "rolling_upgrade_after": "hook.yml"}
+    assert endings(ok(play(site, role, "--check", hosts="pve_nodes", serial=1))) == expected
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        "rolling_upgrade -e pinned=stop -e after=hook.yml",
+        "evacuate_node -e pinned=stop -e node=pve1 -e after_drain=hook.yml",
+        "evacuate_node -e state=restored -e node=pve1 -e after_drain=hook.yml",
+    ],
+)
+def test_the_playbooks_warn_of_a_meta_that_would_end_them(site, words):
+    expected = write_hook_with_endings(site)
+    said = site.run(*f"pve.mobility.{words} --check".split(), environment={"XDG_STATE_HOME": str(site.folder)})
+    assert endings(ok(said)) == expected
+
+
+def test_a_drain_warns_before_the_hook_ends_it(site):
+    site.write("hook.yml", [{"meta": "end_host"}])
+    said = ok(play(site, DRAIN | {"drain_node_pinned": "stop", "drain_node_before_drain": "hook.yml"}))
+    assert endings(said) == [("hook.yml", "end_host")]
+
+
 def hooks_of(site, role):
     """Return the role with a hook that fails on the node, and one that cleans up on the controller."""
     where = {"command": "hostname", "register": "where"}
