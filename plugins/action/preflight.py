@@ -119,7 +119,7 @@ def _assumptions(state: ClusterState, judge: Options, *, is_saved: bool) -> list
 
 
 def _not_checked(options: Mapping[str, Any], state: ClusterState, *, has_asked: bool) -> list[str]:
-    """Return a sentence on what an audit has left out because it has no shell on some nodes.
+    """Return a sentence on what an audit has left out because it was given no ZFS facts of some nodes.
 
     :param has_asked: whether the caller has tried the hosts of the inventory, as the playbook ``audit`` does.
     """
@@ -131,11 +131,11 @@ def _not_checked(options: Mapping[str, Any], state: ClusterState, *, has_asked: 
     without = [node for node in with_zfs if node not in tried]
     if not without:
         return []
-    how = "run the playbook audit, or give the results of zfs_info as node_facts"
+    how = "This task does not read them: run the playbook audit, or give the results of zfs_info as node_facts"
     if has_asked:
-        how = "add the nodes to the inventory, or name their hosts in zfs_nodes"
+        how = "That needs SSH: add the nodes to the inventory, or name their hosts in zfs_nodes"
     where = format_short_list(without)
-    return [f"The datasets, snapshots and tools of ZFS were not checked on {where}. That needs SSH: {how}."]
+    return [f"The datasets, snapshots and tools of ZFS were not checked on {where}. {how}."]
 
 
 def _verdict(

@@ -144,6 +144,14 @@ def test_all_know_the_link_and_preflight_reports_what_it_assumes():
     assert results[0]["not_checked"] == []
 
 
+def test_preflight_of_the_cluster_only_asks_for_ssh_if_its_caller_has_tried_it():
+    lab = Lab.from_file(CHECKOUT / "docs" / "labs" / "installer.yml")
+    [alone] = action(lab, "preflight", fail_on="never")["not_checked"]
+    [in_audit] = action(lab, "preflight", fail_on="never", host_facts=[])["not_checked"]
+    assert "run the playbook audit" in alone and "SSH" not in alone
+    assert "needs SSH" in in_audit
+
+
 def test_a_job_without_disks_is_no_replica_and_its_removal_frees_the_vm():
     lab = stage({100: {**VM, "disk": "local-zfs:2G", "replicate": ["pve2"]}})
     assert "replica-empty" not in {found.id for found in audit(lab)}

@@ -145,6 +145,41 @@ def test_the_failover_check_blocks_what_is_worse_than_allowed(lab: Lab) -> None:
     assert "copy on pve2: it lacks scsi0" in moved
 
 
+def test_the_failover_check_only_names_other_nodes_on_which_ha_starts_a_guest() -> None:
+    vm = {"node": "pve1", "disk": ZFS, "ha": True}
+    guests = {100: vm, 101: vm | {"replicate": ["pve2", "pve3"]}, 102: vm}
+    allowed = {100: ["pve1", "pve2"], 101: ["pve1", "pve2", "pve3"], 102: ["pve1"]}
+    rules = {
+        f"rule{vmid}": {"type": "node-affinity", "resources": [f"vm:{vmid}"], "nodes": nodes, "strict": True}
+        for vmid, nodes in allowed.items()
+    }
+    cluster = CLUSTER | {"nodes": [*CLUSTER["nodes"], "pve4"], "guests": guests, "ha": {"rules": rules}, "faults": []}
+    with running_lab(cluster, 1.0) as lab:
+        said = playbook("failover_check", lab, node="pve1").text
+    assert dict(re.findall(r"  (10\d) .*; (HA [\w ]+)", said)) == {
+        "100": "HA still tries to start it on pve2",
+        "101": "HA starts it on pve2 or pve3",
+        "102": "HA has no other node for it",
+    }, said
+
+
+@pytest.mark.long
+def test_the_role_is_idempotent_after_the_module_has_moved_the_only_replica(tmp_path: Path) -> None:
+    replicas = ["pve1", "pve2"]
+    content = {
+        "hosts": "localhost",
+        "gather_facts": False,
+        "pre_tasks": [{"pve.mobility.replication_job": {"guest": 100, "replicas": replicas}}],
+        "roles": [{"role": "pve.mobility.replication", "replication_rules": [{"guests": [100], "replicas": replicas}]}],
+    }
+    (tmp_path / "fix.yml").write_text(json.dumps([content]))
+    guests = {100: {"node": "pve1", "disk": ZFS, "replicate": ["pve3"]}}
+    with running_lab(CLUSTER | {"guests": guests, "faults": []}, 60.0) as lab:
+        first, second = play(tmp_path / "fix.yml", lab), play(tmp_path / "fix.yml", lab)
+        assert [job["target"] for job in lab.api("/cluster/replication")] == ["pve2"], first.text
+    assert second.code == 0 and "changed=0" in second, second.text
+
+
 def test_the_examples_run(lab: Lab) -> None:
     lab.speed = 20.0
     lab.control("POST", "/speed", {"speed": lab.speed})
