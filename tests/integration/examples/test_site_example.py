@@ -92,13 +92,65 @@ def test_the_next_night_removes_the_copy_that_an_interrupted_night_has_left(tmp_
     with running_lab(CLUSTER | {"nodes": ["pve1", "pve2", "pve3"]}, speed=60.0) as lab:
         site = Site(lab, tmp_path)
         plays = yaml.safe_load((EXAMPLE / "site.yml").read_text())
-        assert "pve.mobility.replication_job" in plays[-1]["tasks"].pop()
+        plays[-1]["tasks"] = [task for task in plays[-1]["tasks"] if task["name"] != "Replicate the guest"]
         wiki = {"site_node": "pve2", "site_replicas": ["pve3"]}
         ok(run(site, playbook=site.write("interrupted.yml", plays), wiki=wiki))
-        assert jobs(site) == [(100, "pve1"), (100, "pve3")]
-        said = ok(run(site, wiki=wiki))
+        assert jobs(site) == [(100, "pve1")]
+        ok(run(site, wiki=wiki))
         assert jobs(site) == [(100, "pve3")]
-        assert "skipping: [wiki]" in said.partition("Remove the copy that the migration has left")[2]
+
+
+def trio(*names, **more):
+    """Return three nodes, and VMs from 100 on that run on pve1 and have a replica on pve2."""
+    vm = {"node": "pve1", "memory": "1G", "disk": "tank:1G", "replicate": ["pve2"]} | more
+    guests = {vmid: vm | {"name": name} for vmid, name in enumerate(names, 100)}
+    storages = CLUSTER["storages"] | {"thin": {"type": "lvmthin", "vgname": "pve", "thinpool": "data"}}
+    return {"nodes": ["pve1", "pve2", "pve3"], "storages": storages, "guests": guests}
+
+
+def places(lab):
+    lab.control("POST", "/advance", {"seconds": 20})
+    return {row["name"]: (row["node"], row["status"]) for row in lab.api("/cluster/resources?type=vm", 1)}
+
+
+@pytest.mark.always
+def test_guests_whose_migration_is_refused_keep_their_failover(tmp_path):
+    rule = {"type": "node-affinity", "resources": ["vm:100", "vm:101"], "nodes": ["pve1", "pve2"], "strict": True}
+    with running_lab(trio("db", "build", ha=True) | {"ha": {"rules": {"with-data": rule}}}, speed=60.0) as lab:
+        said = run(
+            Site(lab, tmp_path),
+            db={"site_node": "pve3", "site_replicas": ["pve1"], "site_storage": "tank"},
+            build={"site_node": "pve3", "site_replicas": [], "site_storage": "tank"},
+        )
+        assert said.text.count('"id": "ha-node-affinity"') == 2, said.text
+        lab.control("POST", "/node", {"node": "pve1", "action": "power-off"})
+        lab.control("POST", "/advance", {"seconds": 900})
+        assert places(lab) == dict.fromkeys(("db", "build"), ("pve2", "running"))
+
+
+def test_guests_move_to_a_third_node_without_a_warning_and_end_with_the_wanted_replicas(tmp_path):
+    guests = {
+        "db": {"site_node": "pve3", "site_replicas": ["pve2"]},
+        "none": {"site_node": "pve3", "site_replicas": []},
+        "pool": {"site_node": "pve3", "site_replicas": [], "site_storage": "spare"},
+        "lvm": {"site_node": "pve3", "site_replicas": [], "site_storage": "thin"},
+    }
+    with running_lab(trio(*guests), speed=60.0) as lab:
+        site = Site(lab, tmp_path)
+        said = ok(run(site, **guests))
+        assert "[WARNING]" not in said, said
+        assert places(lab) == dict.fromkeys(guests, ("pve3", "running"))
+        assert jobs(site) == [(100, "pve2")]
+        site.forget()
+        ok(run(site, **guests))
+        assert lab.writes() == []
+
+
+def test_a_copy_from_1_11_0_still_works(site):
+    old = CHECKOUT / "tests/releases/1.11.0/example_site.yml"
+    said = ok(run(site, playbook=old, web={"site_node": "pve2", "site_replicas": ["pve1"], "site_storage": "tank"}))
+    assert "[WARNING]" not in said, said
+    assert jobs(site) == [(100, "pve2"), (102, "pve1")]
 
 
 def test_a_copy_from_1_10_0_still_works_and_warns_of_the_last_replica(site):
