@@ -7,6 +7,7 @@ import subprocess
 from itertools import pairwise
 
 import pytest
+import yaml
 
 from tests.helpers.examples import pieces
 from tests.helpers.harness import controller, running_lab
@@ -40,8 +41,10 @@ def versions(site):
 
 
 def test_the_guide_has_the_runbook_of_the_role():
-    assert list(files(GUIDE)) == ["upgrade.yml", "announce.yml", "check.yml"]
+    assert list(files(GUIDE)) == ["upgrade.yml", "announce.yml", "all-clear.yml", "check.yml"]
     assert files(GUIDE) == files(ROLE_PAGE)
+    specs = yaml.safe_load((ROLE_PAGE.parent / "meta/argument_specs.yml").read_text())
+    assert specs["argument_specs"]["main"]["examples"] == files(GUIDE)["upgrade.yml"]
     assert commands(GUIDE)[1:] == commands(ROLE_PAGE)
 
 
@@ -67,7 +70,24 @@ def test_the_rest_gets_the_versions_of_the_canary_despite_a_new_release_and_an_i
         with subprocess.Popen(rest, cwd=tmp_path, env=controller(lab) | state, text=True, **pipes) as interrupted:
             assert any("  installs" in line for line in interrupted.stdout)
             interrupted.kill()
-        ok(site.type(rest, state))
+        said = ok(site.type(rest, state))
+        last_words = dict(re.findall(r"(pve\d) is (next|clear)", said))
+        assert set(last_words.values()) == {"clear"}, said
         lab.control("POST", "/advance", {"seconds": 20})
         assert versions(site) == ["9.2.12"] * 3
         assert {vmid: row["node"] for vmid, row in guests(lab).items() if row["status"] == "running"} == HOMES
+
+
+@pytest.mark.long
+def test_the_lines_of_the_guide_read_a_variable_of_the_node_and_do_without_a_result(tmp_path):
+    blocks = [piece.text for piece in pieces(GUIDE) if piece.kind == "yaml"]
+    condition, message = (yaml.safe_load(text) for text in blocks if text.startswith(("when:", "msg:")))
+    for name, text in files(GUIDE).items():
+        (tmp_path / name).write_text(text)
+    with running_lab(CLUSTER, speed=60.0) as lab:
+        site = Site(lab, tmp_path)
+        site.hosts["pve1"]["has_driver"] = True
+        site.write("check.yml", [{"debug": message, "delegate_to": "{{ rolling_upgrade_host }}", **condition}])
+        nodes = '{"rolling_upgrade_nodes": ["pve1", "pve2"]}'
+        said = ok(site.run("upgrade.yml", "-e", nodes, environment={"XDG_STATE_HOME": str(tmp_path)}))
+    assert re.findall(r"-> (pve\d).*\n.*The old kernel was not noted", said) == ["pve1"], said
