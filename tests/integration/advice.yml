@@ -110,6 +110,9 @@ execution/guest/boot.py:
   systemctl is-system-running: sent
 execution/imports/importing.py:
   qm unlock: imports/test_import_vm::test_a_failed_live_import_is_unlocked_by_hand_and_then_starts_again
+execution/move/ha_attempts.py:
+  ha-manager migrate: drain/test_ha_keeps_trying::test_a_drain_names_the_partner_that_has_stayed_and_the_command_that_helps
+  ha-manager status: looks
 execution/move/in_progress.py:
   ha-manager status: looks
 execution/move/observe.py:

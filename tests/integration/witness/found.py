@@ -74,6 +74,8 @@ DRAWN = {
     (287, "upgrade"): "restarted",
     # HA begins a second after the request, while the migration before it still runs.
     (294, "drain"): "",
+    # One of three partners fails once, and HA tries without end to take the other two back.
+    (731044, "upgrade"): "",
 }
 """The runs on drawn clusters that have found a fault, with the harm of release 1.7.0 if it shows there."""
 

@@ -3,7 +3,9 @@
 """Plays each kind of work on a drawn cluster. Only a mishap goes wrong, and the node that is recovered."""
 
 import random
+import re
 
+from tests.helpers.by_token import sh
 from tests.integration.witness import goals
 from tests.integration.witness.additions import EXCLUDED, MIXED_CONTAINER, PLAIN_SEEDS
 from tests.integration.witness.controller import Controller, Failed
@@ -27,6 +29,8 @@ from tests.integration.witness.run import Run
 from tests.integration.witness.trial import OUTAGE, SETTLE
 from tests.integration.witness.ways import partner_groups
 from tests.integration.witness.world import World
+
+REUNITES_PARTNERS = re.compile(r"ha-manager migrate (?:vm|ct):\d+ \w+")
 
 
 class Journey(Run):
@@ -73,7 +77,10 @@ class Journey(Run):
         return [vmid for vmid, node in self.homes.items() if node == SOURCE]
 
     def _run(self, command):
-        """Return the result of a command, which gets a ``User``. It is repeated if it fails when the mishap strikes."""
+        """Return the result of a command, which gets a ``User``. It is repeated if it fails when the mishap strikes.
+
+        Before that, the user types what the error prints for a partner that has stayed behind.
+        """
         struck_before = self.mishap.struck
         try:
             return command(self._user())
@@ -81,6 +88,9 @@ class Journey(Run):
             if self.mishap.struck == struck_before:
                 raise
             self._say(f"[failed] {failure}")
+            for line in dict.fromkeys(REUNITES_PARTNERS.findall(str(failure))):
+                self._say(f"$ {line}")
+                sh(self.lab, SOURCE, line)
         self.lab.advance(OUTAGE / 2)
         return command(self._user())
 

@@ -19,10 +19,12 @@ from ...api.upid import Upid
 from ...common.ignoring import log_ignored
 from ...common.quantity import format_duration, format_short_list
 from ...model.cluster.condition import Condition
+from ...model.cluster.resources import Guest
 from ...model.ha.timing import HA_UNSEEN_S
 from ...work.engine import WaitNotice
 from ..locate import LIST_LAG_S
 from ..move.in_progress import SHUTDOWN, read_target
+from ..move.no_progress import ProgressWatch
 from .view import ClusterView
 
 PATIENCE_S = 3600.0
@@ -40,15 +42,19 @@ class Arrivals:
     quiet_at: float = 0.0
     _targets: dict[str, str] = field(default_factory=dict)
     _notice: WaitNotice | None = None
+    _watch: ProgressWatch = field(init=False)
 
-    def expected(self) -> list[str]:
-        """Return the labels of the guests that are moving to the nodes, or to a target not yet known."""
+    def __post_init__(self) -> None:
+        self._watch = ProgressWatch(self.view.session, self.view.guests)
+
+    def expected(self) -> list[Guest]:
+        """Return the guests that are moving to the nodes, or to a target not yet known."""
         others = {node.name for node in self.view.seen().nodes if node.status != "offline"} - set(self.nodes)
         if not self.nodes:
             return []
         vmids = {*self._arriving_by_tasks(others), *self._arriving_by_ha(others)}
         guests = filter(None, map(self.view.guest, sorted(vmids)))
-        return [guest.label for guest in guests if guest.condition is not Condition.STRANDED]
+        return [guest for guest in guests if guest.condition is not Condition.STRANDED]
 
     def settled(self) -> bool:
         """Return whether nothing is on its way any more.
@@ -61,11 +67,12 @@ class Arrivals:
             return clock.monotonic() >= self.quiet_at
         self.quiet_at = clock.monotonic() + LIST_LAG_S
         self._notice = self._notice or WaitNotice(clock, clock.monotonic())
-        what = f"{format_short_list(expected)} to arrive on {', '.join(self.nodes)}"
+        what = f"{format_short_list([guest.label for guest in expected])} to arrive on {', '.join(self.nodes)}"
         if self._notice.waited > PATIENCE_S:
-            raise TimedOut(
-                f"Waited {format_duration(PATIENCE_S)} for {what}. Run this again when that migration has ended."
-            )
+            advice = self._watch.explain() if self._watch.stuck else "Run this again when that migration has ended."
+            raise TimedOut(f"Waited {format_duration(PATIENCE_S)} for {what}. {advice}")
+        # That patience begins again whenever HA rests for a round.
+        self._watch.require_progress(lambda: {guest.vmid for guest in expected})
         self._notice.waiting_for(what)
         return False
 

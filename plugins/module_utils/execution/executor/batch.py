@@ -41,6 +41,7 @@ from ..move import outcome
 from ..move.budgets import require_budgets
 from ..move.in_flight import InFlightReader
 from ..move.in_progress import await_starts_by_ha, shows_no_move
+from ..move.no_progress import NoProgress
 from ..move.policy import read_proofs, resolve_placement
 from ..move.prepare import MoveDecision, add_unmoved_guest_details, decide_move, snapshot_for_moves
 from ..move.request import MoveRequest
@@ -410,18 +411,28 @@ class _Batch:
 
     def _follow(self, moves: RequestedMoves, began: float) -> TransientError | None:
         """Poll until the moves are over or out of time. Return the outage that has ended that early, if any."""
-        clock, timeout = self.session.clock, self.request.timeout
         try:
-            is_over = poll_until_over(moves, clock, began + timeout if timeout else None, self.report)
-            if not is_over and self.has_one_guest:
-                # The wait before a single migration does not shorten its time.
-                for follower in list(moves.followers.values()):
-                    is_over = poll_until_over(moves, clock, follower.moving.asked_at + timeout, self.report)
+            try:
+                is_over = self._poll_in_time(moves, began)
+            except NoProgress as no_progress:
+                moves.finish_restarts()
+                moves.fail_open_moves(no_progress)
+                return None
             cancels = not is_over and self.request.on_timeout == "cancel"
-            moves.finish_restarts(f"it did not end within {timeout:g} s" if cancels else "")
+            moves.finish_restarts(f"it did not end within {self.request.timeout:g} s" if cancels else "")
         except TransientError as silence:
             return silence
         return None
+
+    def _poll_in_time(self, moves: RequestedMoves, began: float) -> bool:
+        """Poll the moves until ``timeout``, and return whether they are over."""
+        clock, timeout = self.session.clock, self.request.timeout
+        is_over = poll_until_over(moves, clock, began + timeout if timeout else None, self.report)
+        if not is_over and self.has_one_guest:
+            # The wait before a single migration does not shorten its time.
+            for follower in list(moves.followers.values()):
+                is_over = poll_until_over(moves, clock, follower.moving.asked_at + timeout, self.report)
+        return is_over
 
     def _note_outcomes(self, moves: RequestedMoves) -> None:
         entries = moves.state.entries.values()

@@ -107,6 +107,10 @@ class MoveGate:
                 self.claims.add(claim_of(decision.moving))
             return decision
 
+    def awaited_by(self, vmids: Collection[int]) -> set[int]:
+        """Return the VMIDs of the guests that others migrate, and for which these guests have to wait."""
+        return {other for vmid, obstacle in self._obstacles.items() if vmid in vmids for other in obstacle.awaited}
+
     def _judge(
         self,
         guest: Guest,

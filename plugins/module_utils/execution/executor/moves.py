@@ -9,7 +9,7 @@ begin within five seconds, 6 for each move that begins, 1 or 2 for each look at 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -49,11 +49,13 @@ from ..move.admission import MustWait
 from ..move.follow import POLL, MoveFollower
 from ..move.handle import MoveHandle
 from ..move.in_progress import overtaken_by_backup, shows_no_move
+from ..move.no_progress import NoProgress, ProgressWatch
 from ..move.poll_timing import expected_end
 from ..move.prepare import MoveDecision
 from ..move.request import MoveRequest
 from ..move.restart import make_follower
 from ..move.start import restarting_with_vm, start_move
+from ..move.sync import why_replicating
 from ..node.cordon import FRESH_S
 from ..power.booting import why_not_ready
 from ..power.debts import is_owed_after_migration
@@ -116,6 +118,7 @@ class StepMoves:
     trial: QemuTrial = field(init=False)
     gate: MoveGate = field(init=False)
     turns: HomeTurns = field(init=False)
+    watch: ProgressWatch = field(init=False)
     ejecting: dict[int, MoveHandle] = field(default_factory=dict)
     _news: list[Row] = field(default_factory=list)
     _durations: list[float] = field(default_factory=list)
@@ -133,6 +136,7 @@ class StepMoves:
         self.trial = QemuTrial(self.state, self.view, self.tried_qemu)
         self.gate = MoveGate(self.state, self.view, self.partner_groups, request=self.request)
         self.turns = HomeTurns(self.state, self.view, self.partner_groups)
+        self.watch = ProgressWatch(self.session, self.view.guests)
         self.replicas = ReplicaUpdates(
             session=self.session,
             state=self.state,
@@ -202,7 +206,9 @@ class StepMoves:
         """Poll the moves that are due, and start others where slots are free.
 
         :raises Conflict: another run or user moves guests off the same nodes, or has taken this work over.
+        :raises NoProgress: HA keeps trying to migrate a guest, and nothing gets done.
         """
+        self.watch.require_progress(self._awaited)
         self._give_up_on_dead_sources()
         self._watch_other_runs()
         self._poll_followers()
@@ -224,6 +230,7 @@ class StepMoves:
         def are_over() -> bool:
             if self.lease is not None:
                 self.lease.keep_alive()
+            self._stop_waiting_for_ha(holding())
             self._poll_followers()
             self.report.show(self.rows())
             return not holding()
@@ -234,7 +241,21 @@ class StepMoves:
         if holding():
             wait(are_over, self.session.clock, None, POLL, "the guests that are off for their migration")
 
+    def _stop_waiting_for_ha(self, followers: Collection[MoveFollower]) -> None:
+        """Let the moves that HA holds for too long start their guests where they are, and fail."""
+        try:
+            self.watch.require_progress(lambda: {vmid for follower in followers for vmid in follower.vmids})
+        except NoProgress as no_progress:
+            for follower in followers:
+                if no_progress.held & follower.vmids:
+                    follower.stop_waiting(no_progress.message)
+
     # ------------------------------------------------------------ looking
+
+    def _awaited(self) -> set[int]:
+        """Return the VMIDs of the guests that have yet to migrate, and of those that others migrate in their way."""
+        own = {entry.move.guest for entry in self.state.entries.values() if entry.open}
+        return own | self.gate.awaited_by(own) | self.other_runs.awaited
 
     def _poll_followers(self) -> None:
         for number, follower, error in self.following.poll():
@@ -602,9 +623,8 @@ class StepMoves:
         if (entry.failed or entry.asked) and entry.move.mode is Mode.RESTART and not moving.was_running:
             return self._handle_left_off(entry, moving)
         if decision.facts is not None:
-            if any(job.running for job in decision.facts.replication):
-                # The move and the replication would take the same lock.
-                return self._postpone(entry, f"the replication of {moving.label} is running", TASK_PATIENCE)
+            if why := why_replicating(moving.label, decision.facts.replication):
+                return self._postpone(entry, why, TASK_PATIENCE)
             if why := self._why_booting(moving, decision.partners):
                 return self._postpone(entry, why, TASK_PATIENCE)
             self._before_request(entry, decision)

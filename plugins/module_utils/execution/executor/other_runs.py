@@ -74,6 +74,11 @@ class OtherRuns:
         """Whether this run has to wait before it starts a move."""
         return bool(self.holding) or self.session.clock.monotonic() < self.quiet_at
 
+    @property
+    def awaited(self) -> set[int]:
+        """The VMIDs of the guests whose moves this run waits for."""
+        return {int(Upid.parse(task).id) for task in self.holding}
+
     def look(
         self, own: Container[str], first: str, ours: frozenset[int], guests: Callable[[], Collection[Guest]]
     ) -> None:

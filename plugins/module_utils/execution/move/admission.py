@@ -27,6 +27,7 @@ from ...work.report import Report
 from ..locate import read_resources
 from .handle import MoveHandle
 from .in_flight import InFlightReader
+from .no_progress import ProgressWatch
 
 POLL_S = 5.0
 Decision = TypeVar("Decision")
@@ -64,6 +65,7 @@ def admit(
     """
     clock, reader = session.clock, InFlightReader(session)
     began, waiting = clock.monotonic(), None
+    watch = ProgressWatch(session, lambda: seen.guests)
     while True:
         with claims.turn() as others_were_here:
             if others_were_here or waiting is not None:
@@ -81,6 +83,7 @@ def admit(
                 f"{guest.label} has waited {format_duration(timeout)} for {waiting.what}. Run this again, or raise"
                 " timeout."
             )
+        watch.require_progress(waiting.awaited.copy)
         clock.sleep(POLL_S)
 
 

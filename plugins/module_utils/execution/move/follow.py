@@ -78,6 +78,14 @@ class MoveFollower(MoveObserver):
         """Whether a guest stays off if the move is no longer followed."""
         return False
 
+    @property
+    def vmids(self) -> set[int]:
+        """The guest, and the partners that are shut down to migrate with it."""
+        return {self.moving.vmid, *(int(sid.partition(":")[2]) for sid in self.moving.shutdowns)}
+
+    def stop_waiting(self, why: str) -> None:
+        """Start the guests that this move holds off, and fail. Only a restart migration holds any."""
+
     def follow_task(self) -> bool:
         """Look at the migration once, cancel it if needed, and return whether the guest has arrived.
 

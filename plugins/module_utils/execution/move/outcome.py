@@ -330,6 +330,12 @@ def handle_timeout(follower: MoveObserver, timeout: float, cancel: bool) -> None
     )
 
 
+def no_progress_error(follower: MoveObserver, why: str) -> TimedOut:
+    """Return the error for a move that is no longer followed, because HA gets nothing done."""
+    where, facts = _locate_guest(follower, over=False)
+    return TimedOut(f"{why} {where}", task=follower.moving.task, **facts)
+
+
 def _describe_replication_rate(follower: MoveObserver) -> str:
     """Return a sentence on the limit of the replication job with which the migration copies disks, if it has one."""
     moving = follower.moving

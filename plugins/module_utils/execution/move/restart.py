@@ -11,7 +11,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from ...api import read
-from ...api.errors import ApiError, MaybeSent, MobilityError, PermissionDenied, TaskFailed, TransientError
+from ...api.errors import ApiError, MaybeSent, MobilityError, PermissionDenied, TaskFailed, TimedOut, TransientError
 from ...api.task_list import STOPS, guest_history
 from ...api.upid import Upid
 from ...common.ignoring import ignoring
@@ -56,6 +56,7 @@ class RestartFollower(MoveFollower):
     owed: OwedStarts
     _span: Span = field(init=False)
     _is_started: bool = False
+    _waits_for_ha: bool = True
 
     def __post_init__(self) -> None:
         MoveFollower.__post_init__(self)
@@ -76,6 +77,17 @@ class RestartFollower(MoveFollower):
         """Start the guest where it is, unless its migration has come to its end."""
         if self.moving.restarted_by_us and not self.called_off:
             self._danger = why
+
+    def stop_waiting(self, why: str) -> None:
+        """Ask for the start of the guests wherever they are, and fail. HA starts them as soon as it lets go of them."""
+        if self._waits_for_ha:
+            self._waits_for_ha = False
+            self._steps = StepRunner(self._give_up(self._span.cluster, why))
+
+    def _give_up(self, cluster: ClusterSteps, why: str) -> Steps:
+        guest = yield from self._await_unlocked(cluster)
+        error = TimedOut(why, task=self.moving.task, guest=self.moving.vmid, retry=False)
+        yield from self._start_and_fail(cluster, guest, error)
 
     def _next_steps(self) -> StepRunner | None:
         try:
@@ -185,8 +197,10 @@ class RestartFollower(MoveFollower):
             self._span.warnings.append(f"{guest.label} does not start: {error.message} {commands}".strip())
 
     def _start_partner(self, cluster: ClusterSteps, guest: Guest) -> Steps:
-        while (guest := (yield from cluster.ask(read_power, self.session, guest)).guest).hastate == "relocate":
+        guest = (yield from cluster.ask(read_power, self.session, guest)).guest
+        while guest.hastate == "relocate" and self._waits_for_ha:
             yield POLL
+            guest = (yield from cluster.ask(read_power, self.session, guest)).guest
         yield from Span(cluster, self.owed, guest, warnings=self._span.warnings).start()
 
     def _recover(self, cluster: ClusterSteps, error: MobilityError) -> Steps:
@@ -201,6 +215,10 @@ class RestartFollower(MoveFollower):
         if guest is not None and guest.node != moving.source and guest.status == "stopped" and not guest.lock:
             yield from self._start_after_arrival(cluster, guest)
             return
+        yield from self._start_and_fail(cluster, guest, error)
+
+    def _start_and_fail(self, cluster: ClusterSteps, guest: Guest | None, error: MobilityError) -> Steps:
+        """Start the guest and its partners where they are, and raise the error."""
         if guest is not None and not guest.lock and guest.status != "unknown":
             yield from self._start_after_failure(guest)
         yield from self._start_partners(cluster)

@@ -31,6 +31,15 @@ POLL = 5.0
 """Seconds between polls. Replication runs start at full minutes, so polling faster brings nothing."""
 
 
+def why_replicating(label: str, jobs: Iterable[ReplicationJob]) -> str:
+    """Return why a guest cannot migrate while one of its jobs runs, which has the same lock; empty if none does."""
+    for job in jobs:
+        if job.running:
+            rate = f", and the rate of {job.id} limits it to {job.rate:g} MB/s" if job.rate else ""
+            return f"the replication of {label} is running{rate}"
+    return ""
+
+
 def job_to_sync(
     request: MoveRequest, guest: Guest, target: str, jobs: Iterable[ReplicationJob], now: int
 ) -> ReplicationJob | None:
