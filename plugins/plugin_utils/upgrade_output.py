@@ -22,7 +22,7 @@ from ..module_utils.work.report import Report
 from .reports import maintenance as work_report
 from .reports import page
 from .reports import plan as plan_page
-from .reports.upgrade import of_journal
+from .reports.upgrade import describe_missing_moves, of_journal
 from .terminal import plan as plan_show
 from .terminal.printer import ask_for_yes
 from .versions_file import write_versions_file
@@ -106,6 +106,8 @@ class UpgradeTerminal:
 def _report_lines(report: Mapping[str, Any], journal: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
     yield "", None
     yield f"{report['title']}: {report['headline']}", None
+    for text in describe_missing_moves(journal):
+        yield text, "yellow"
     if journal["paused"]:
         yield journal["paused"], None
     # The failed task has printed why the upgrade has stopped.

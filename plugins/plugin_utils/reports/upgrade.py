@@ -8,11 +8,14 @@ from collections.abc import Mapping
 from math import inf
 from typing import Any
 
-from ...module_utils.common.quantity import format_count
+from ...module_utils.common.quantity import format_count, format_short_list
 from ...module_utils.model.software.version import version_sort_key
+from ...module_utils.work.report import label_of
 from ..commands import HOMING
 from ..terminal.plan import versions
 from .maintenance import figures, headline, left_by, of_nodes
+
+_MISSING = "Some migrations and their downtime may be missing from these figures:"
 
 
 def _balance(journal: Mapping[str, Any], homing_command: str) -> list[str]:
@@ -25,6 +28,15 @@ def _balance(journal: Mapping[str, Any], homing_command: str) -> list[str]:
             when = "To migrate guests back within 7 days, after upgrading any node that has updates by then"
         found.append(f"{format_count(away, 'guest')} changed nodes. {when}: {homing_command}")
     return found
+
+
+def describe_missing_moves(journal: Mapping[str, Any]) -> list[str]:
+    """Return a sentence if the figures may lack migrations of earlier runs."""
+    if journal.get("incomplete"):
+        return [f"{_MISSING} those of an earlier run that was interrupted, or ran on another controller."]
+    if labels := list(dict.fromkeys(label_of(move["row"]) for move in journal.get("unseen", ()))):
+        return [f"{_MISSING} those of {format_short_list(labels, 8)}, whose drain was interrupted."]
+    return []
 
 
 def _failed(journal: Mapping[str, Any]) -> str:
@@ -50,6 +62,7 @@ def of_journal(journal: Mapping[str, Any], homing_command: str = HOMING) -> dict
     failed = f"{_failed(journal)} " if journal["stopped"] else ""
     sentences = [
         failed + figures(report),
+        *describe_missing_moves(journal),
         *(["Not in effect:", *outstanding] if outstanding else []),
         *journal.get("owed", ()),
     ]

@@ -40,7 +40,7 @@ from ..move.policy import resolve_placement
 from ..move.thin_space import add_up_thin_space
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
 from ..snapshot.evidence import gather_evidence
-from . import loans, service, staying
+from . import interrupted_moves, loans, service, staying
 from .displaced import displaced_stayers
 from .effect import old_vms
 from .homes import await_ha_rules, homes_of_absent_guests, require_within_reach
@@ -415,8 +415,9 @@ def _drain(
         shell=run.host,
         accepts_failed_guests=GUESTS_CHECK in run.request.accept_checks,
         tried_qemu=TriedQemu(_tried_versions(run), old_processes=renews),
-        journal=run.task.journal_path.with_name("upgrade-moves.jsonl"),
+        journal=interrupted_moves.journal_of_moves(run),
     )
+    interrupted_moves.note_start_of_drain(run, names or [row])
     try:
         result = drain.run(run.session, request, _RoundReport(run.task.report), lease=run.lease)
     except MobilityError as error:
@@ -456,6 +457,7 @@ def _note_drain_result(run: UpgradeRun, names: Sequence[str], result: Mapping[st
             rows[node if node in rows else names[0]].append(row)
         for name in names:
             run.note(name, **{key: rows[name]})
+    interrupted_moves.note_end_of_drain(run)
 
 
 def _planned_reason(run: UpgradeRun, vmid: int) -> Finding:

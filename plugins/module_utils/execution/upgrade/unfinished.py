@@ -30,7 +30,7 @@ from ..move.safeguards import HOOKS
 from ..node.ceph import read_ceph_of
 from ..node.noout import CLUSTER
 from ..plan_origin import is_for_cluster
-from . import removed, versions
+from . import interrupted_moves, removed, versions
 from .journal import read_journal
 from .journal_lock import refuse_locked
 from .run import KIND, UpgradeRun, UpgradeTask, progress_of
@@ -179,6 +179,7 @@ def acquire(task: UpgradeTask, found: UnfinishedUpgrade) -> UpgradeRun:
         run.journal.update(started=[], stopped="", nodes=current_rows(run.journal["nodes"]))
         if found.record is not None:
             run.journal["first_began"] = found.record.since
+        interrupted_moves.note_new_run(run, found.record)
     safeguards = task.request.safeguards.added_to(noted_safeguards(task, lease.record))
     progress.hooks = tuple(name for name in safeguards if name in HOOKS)
     if not any(name.startswith(ANY_PROOF) for name in safeguards):
