@@ -39,6 +39,17 @@ def test_a_failed_check_of_the_user_cannot_be_left_out(start):
     assert (lab.gateway.log.writes, operator_state(lab)["maintenance"]) == (0, ["pve1"])
 
 
+@pytest.mark.parametrize("has_hook", [True, False])
+def test_work_with_hooks_first_points_to_the_own_playbook(start, has_hook):
+    lab = start()
+    safeguard = {"after": lambda _node: None} if has_hook else {"max_pause": 5000}
+    steps.killed(lab, "finish_installation", **safeguard)
+    text = "\n".join(succeeds(lab, "status_info")["lines"])
+    assert ("playbook of your own" in text.partition("drop_safeguards")[0]) == has_hook
+    refusal = job(lab, take_over=True).run().error
+    assert "drop_safeguards" in refusal and ("playbook of your own" in refusal) == has_hook
+
+
 def test_a_guest_that_cannot_start_again_can_be_accepted(start):
     lab = start(guests={120: CLUSTER["guests"][120]})
     before = operator_state(lab)

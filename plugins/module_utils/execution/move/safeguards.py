@@ -65,10 +65,13 @@ class Safeguards:
         missing = [name for name in filter_known_safeguards(noted) if name not in self.given and not self.drops(name)]
         if missing:
             them = singular_or_plural(missing, "it", "them")
+            give = "Give"
+            if not set(HOOKS).isdisjoint(missing):
+                give = "If a playbook of your own began it, run that again. Otherwise give"
             raise Blocked(
                 f"The unfinished {work} was started with the {singular_or_plural(missing, 'safeguard', 'safeguards')}"
-                f" {join_with_and(missing)}, which this run lacks. Give {them} again as before. To continue without"
-                f" {them}, add drop_safeguards={','.join(missing)}.",
+                f" {join_with_and(missing)}, which this run lacks. {give} {them} again as before. To continue"
+                f" without {them}, add drop_safeguards={','.join(missing)}.",
                 safeguards=missing,
             )
 
