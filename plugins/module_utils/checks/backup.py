@@ -27,9 +27,7 @@ def replicated_without_backup(scope: Scope) -> Iterator[Finding]:
     if not state.knows("backup.pools"):
         return
     for guest in scope.guests():
-        targets = sorted(
-            (job.target for job in state.jobs_of(guest.vmid) if job.removing is None), key=natural_sort_key
-        )
+        targets = sorted(state.replicas_of(guest), key=natural_sort_key)
         if not targets or has_nothing_to_replicate(state, guest.vmid):
             continue
         if not any(job.covers(guest.vmid, guest.node, guest.pool) for job in state.backup_jobs):

@@ -184,7 +184,7 @@ def _held_job_finding(guest: Guest, job: ReplicationJob, severity: Severity) -> 
 
 def _no_replica_finding(move: MoveFacts) -> Finding:
     """Return the finding for a replicated guest that moves to a node without a replica."""
-    known = sorted((job.target for job in move.replication if job.removing is None), key=natural_sort_key)
+    known = sorted({job.target for job in move.replication if job.removing is None}, key=natural_sort_key)
     replicas = ", ".join(known)
     facts: dict[str, Any] = {"guest": move.guest.vmid, "node": move.target.name}
     if not move.live:

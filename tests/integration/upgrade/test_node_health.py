@@ -190,3 +190,14 @@ def test_a_node_is_not_back_before_it_has_the_keys_that_it_had(start):
     sh(lab, "pve1", re.search(r"run there: ([^)]+)", error)[1])
     job(lab).succeed()
     assert outdated(lab) == []
+
+
+def test_a_node_that_does_not_join_after_its_reboot_is_not_taken_for_a_lost_quorum(start):
+    guest = {"memory": "1G", "disk": "shared:8G"}
+    lab = start(guests={100: guest | {"node": "pve1", "ha": True}, 110: guest | {"node": "pve2"}}, ceph=None)
+    cluster, set_member = lab.cluster, lab.cluster._set_member
+    cluster._set_member = lambda node, is_member: set_member(node, is_member and node.name != "pve2")
+    first, second = (job(lab, nodes=["pve2"], order=["pve2"]).run().error for _run in range(2))
+    assert cluster.nodes["pve2"].up and cluster.quorate(cluster.nodes["pve1"])
+    assert "pve2 is up, but has no quorum, because it has not joined the other nodes" in first
+    assert "corosync" in second and "the cluster has no quorum" not in first + second

@@ -231,3 +231,11 @@ def test_rates_are_told_once_for_all_jobs() -> None:
 )  # fmt: skip
 def test_times_as_people_say_them(seconds: int, text: str) -> None:
     assert format_rounded_duration(seconds) == text
+
+
+def test_a_node_with_two_jobs_is_named_once() -> None:
+    """A recovery can leave a guest so."""
+    jobs = (job(), job(id="104-7"))
+    findings = [*judge_move(to("pve3", *jobs)), *judge_scope(with_jobs(*jobs))]
+    named = {item.id: item.evidence["replicas"] for item in findings if item.id in ("replica-missing", "no-backup")}
+    assert named == {"replica-missing": ["pve2"], "no-backup": ["pve2"]}

@@ -316,13 +316,13 @@ def _check_cluster(
     if unknown:
         raise Invalid(unknown_node_message(min(map(str, unknown)), sorted(nodes, key=natural_sort_key)))
     online = [name for name, up in nodes.items() if up]
+    local = next((str(row["name"]) for row in rows if row.get("local")), next(iter(nodes), ""))
     if "quorum" in wanted.checks or "fencing" in wanted.checks:
-        seen.problems += _quorum_problems(session, wanted, nodes, host)
+        seen.problems += _quorum_problems(session, wanted, nodes, local, host)
     if "nodes" in wanted.checks or wanted.node is not None:
         seen.problems += _node_problems(session, wanted, nodes, set(online))
     if "nodes" in wanted.checks:
         _add_open_drains(session, wanted, nodes.keys() - wanted.without - wanted.spare - {wanted.node}, seen)
-    local = next((str(row["name"]) for row in rows if row.get("local")), next(iter(nodes), ""))
     seen.time = cluster_time(session, local) or 0
     if "replication" in wanted.checks:
         seen.problems += _replication_problems(session, wanted, online, seen.time)
@@ -345,20 +345,32 @@ def _unknown_problem(check: str, what: str, error: ApiError, node: str | None = 
 
 
 def _quorum_problems(
-    session: Session, wanted: ReadyRequest, nodes: Mapping[str, bool], host: Host | None
+    session: Session, wanted: ReadyRequest, nodes: Mapping[str, bool], local: str, host: Host | None
 ) -> Iterator[Problem]:
-    """Yield a problem if the cluster has no quorum, or would lose it without the nodes."""
+    """Yield a problem if the cluster has no quorum, or would lose it without the nodes.
+
+    :param local: the node that has answered.
+    """
     try:
         quorate = "quorum" not in wanted.checks or has_quorum(session)
     except ApiError as error:
         yield _unknown_problem("quorum", "the quorum", error)
         return
     if not quorate:
-        yield Problem("quorum", "the cluster has no quorum", "bring back a majority of the votes")
+        yield _no_quorum_problem(wanted, nodes, local)
     elif wanted.node is None:
         losses = quorum_losses(session, nodes, wanted.without, host, wanted.accept_option)
         if first := next((loss for loss in losses if loss.check in wanted.checks), None):
             yield Problem(first.check, first.message, first.remedy)
+
+
+def _no_quorum_problem(wanted: ReadyRequest, nodes: Mapping[str, bool], local: str) -> Problem:
+    """Return the problem of an API host without quorum. If it is alone, the other nodes may well have theirs."""
+    majority = "bring back a majority of the votes"
+    if local != wanted.node or any(is_up for name, is_up in nodes.items() if name != local):
+        return Problem("quorum", f"the cluster has no quorum, as {local} sees it", majority)
+    remedy = f"see the journal of corosync on {local}, or {majority} if the others are off"
+    return Problem("quorum", f"{local} is up, but has no quorum, because it has not joined the other nodes", remedy)
 
 
 def _node_problems(session: Session, wanted: ReadyRequest, nodes: Iterable[str], online: set[str]) -> Iterator[Problem]:
@@ -370,7 +382,8 @@ def _node_problems(session: Session, wanted: ReadyRequest, nodes: Iterable[str],
         required.add(wanted.node)
     for name in sorted(required - online, key=natural_sort_key):
         if name == wanted.node:
-            yield Problem("nodes", f"{name} is offline", f"bring {name} back", node=name, restarting=True)
+            remedy = f"bring {name} back, or see the journal of corosync there if it is up"
+            yield Problem("nodes", f"{name} is offline", remedy, node=name, restarting=True)
         elif name not in wanted.spare:
             off = ",".join(SPARE + other for other in sorted(required - online - {wanted.node}, key=natural_sort_key))
             remedy = f"bring {name} back, or add {wanted.accept_option}={off} if it is off on purpose"
