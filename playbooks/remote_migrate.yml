@@ -36,7 +36,7 @@
 #   restart_timeout (3m): how long a container may take to shut down
 #   state (moved): abandoned only completes or undoes interrupted migrations
 #   take_over (false): take the work over from another run at once
-#   record: where to record the work: cluster or file
+#   record (cluster): where to record the work: cluster or file
 #   report: a file, .html, .md or .json
 #   pve_hosts (localhost): the inventory host that represents the source cluster
 - name: Migrate guests to another cluster

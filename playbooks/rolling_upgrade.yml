@@ -39,7 +39,7 @@
 #   parallel_nodes (1): how many nodes may be away together, or auto
 #   policy: migration options as in the module migrate; each is also a variable (dictionary)
 #   keep_stopped (false): keep reboots from starting stopped guests that have onboot
-#   record: where to record the work: cluster or file
+#   record (cluster): where to record the work: cluster or file
 #   folder: folder for the journals
 #   pinned (fail): for running guests that cannot migrate: fail, auto, stop or skip
 #   stay: guests that go down with their node instead of migrating, such as 301 or tags=k8s; the token needs what

@@ -22,6 +22,15 @@ _ABOUT_MODULES = (
     " otherwise. *Unknown* means that the result lists what may be incomplete. ``zfs_info`` and ``upgrade_report`` do"
     " not use the API."
 )
+_READ = {
+    ("``/``", "Sys.Audit"),
+    ("``/mapping``", "Mapping.Audit"),
+    ("``/nodes``", "Sys.Audit"),
+    ("``/sdn/zones``", "SDN.Audit"),
+    ("``/storage``", "Datastore.Audit"),
+    ("``/vms``", "VM.Audit"),
+}
+"""What many modules need, and the page lists only once."""
 
 
 def page() -> str:
@@ -39,8 +48,9 @@ def page() -> str:
         for name in known.FEATURES
     }
     for name, needed in grants.items():
-        if name != "audit" and needed >= grants["audit"]:
-            line = f"those of ``audit``; {_by_path(needed - grants['audit'])}"
+        bases = [base for base in ("audit", "move_disk") if needed > grants[base]]
+        if bases:
+            line = f"those of ``{bases[0]}``; {_by_path(needed - grants[bases[0]])}"
         else:
             line = _by_path(needed)
         found = re.search(rf"(privileges\.{name}:\n.*?)\* Privileges: .*?\n(?=\*)", features, re.DOTALL)
@@ -48,6 +58,7 @@ def page() -> str:
         new = "\n".join(wrapped(f"* Privileges: {line}."))
         features = f"{features[: found.end(1)]}{new}\n{features[found.end() :]}"
     parts = ["Modules", "-------", "", *wrapped(_ABOUT_MODULES), ""]
+    parts += [*wrapped(f"*Read privileges* are {_by_path(_READ)}."), ""]
     for module in dict.fromkeys(use.module for use in known.USES):
         parts += _module(module, [use for use in known.USES if use.module == module])
     return features + "\n".join(parts).rstrip() + "\n"
@@ -59,13 +70,21 @@ def _by_path(grants: Iterable[tuple[str, str]]) -> str:
     return "; ".join(f"{', '.join(privilege for _path, privilege in found)} on {path}" for path, found in paths)
 
 
+def _briefly(grants: set[tuple[str, str]]) -> str:
+    """Return the same, with a name for the read privileges if all of them are there."""
+    if not grants >= _READ:
+        return _by_path(grants)
+    others = _by_path(grants - _READ)
+    return f"Read privileges; {others}" if others else "Read privileges"
+
+
 def _module(module: str, uses: Sequence[Any]) -> Iterator[str]:
     yield f"``{module}``"
     for use in uses:
         if use.like:
             yield f"  * Those of {' and '.join(f'``{name}``' for name in use.like)}."
         for lack in dict.fromkeys(map(_without, use.needs)):
-            needed = _by_path((f"``{need.path}``", need.privilege) for need in use.needs if _without(need) == lack)
+            needed = _briefly({(f"``{need.path}``", need.privilege) for need in use.needs if _without(need) == lack})
             when = f"{use.when[0].upper()}{use.when[1:]}: " if use.when else ""
             yield from (f"  {line}" for line in wrapped(f"* {when}{needed}.{lack}"))
 
