@@ -44,3 +44,13 @@ def test_no_variable_is_dropped_on_its_way_to_a_module(role):
             missing = getattr(module, "SPEC", {}).keys() - given.keys()
             dropped |= {(file.name, option) for option in missing if f"{role}_{option}" in variables}
     assert dropped == NOT_NEEDED[role]
+
+
+def test_zfs_storage_lifts_the_time_limit_of_each_module_that_copies_disks():
+    """No variable of the role could raise it, and no play of the tests lasts the hour that would show it."""
+    limits = {}
+    for name, given in calls(yaml.safe_load((CHECKOUT / "roles/zfs_storage/tasks/move.yml").read_bytes())):
+        module = importlib.import_module(f"ansible_collections.pve.mobility.plugins.modules.{name}")
+        if "timeout" in getattr(module, "SPEC", {}):
+            limits[name] = given.get("timeout")
+    assert limits == {"apply": "0", "move_disk": "0"}

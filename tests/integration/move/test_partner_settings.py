@@ -139,7 +139,12 @@ def test_a_device_of_the_partner_holds_both_back():
 
 def test_a_rival_of_the_partner_holds_both_back():
     apart = {"type": "resource-affinity", "affinity": "negative", "resources": f"vm:{PARTNER},vm:{OTHER}"}
-    assert "ha-rule" in refusals(pair(other={"node": "pve2"}, rules={"apart": apart}))
+    assert refusals(pair(other={"node": "pve2"}, rules={"apart": apart})) == {"ha-rule"}
+
+
+def test_a_strict_node_rule_of_the_partner_holds_both_back():
+    lab = pair(rules={"home": prefers(f"vm:{PARTNER}", "pve1,pve3", strict=True)})
+    assert refusals(lab) == {"ha-rule", "ha-node-affinity"}
 
 
 def test_the_memory_of_the_partner_has_to_fit():

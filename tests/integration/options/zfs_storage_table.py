@@ -207,6 +207,7 @@ ROWS = [
     Row("move_disks", REPAIR, disks_of(100), ["old"]),
     Row("move_disks", MOVE, lambda run: (run.disks[100], "twin" in run.storages), (["tank"], False)),
     Row("move_disks", COPY, disks_of(200), ["tank", "tank"]),
+    Row("move_disks", COPY, lambda run: "[DEPRECATION WARNING]: zfs_storage_move_disks" in run.text, True),
     Row("allow_stop", MOVE, shutdowns, [100, 200]),
     Row("allow_stop", COPY, shutdowns, [200]),
     Row("allow_stop", NO_STOP_FOR_ID, shutdowns, []),
