@@ -102,6 +102,12 @@ NO_SHELL = play(
     has_inventory=True,
 )
 ONE_SHELL = replace(NO_SHELL, variables={"standard": NEW, "nodes": ["pve1"], "create_datasets": True})
+DAMAGED = play(
+    {"nodes": ["pve1"], "storages": {"tank": ZFS | {"pool": "tank", "per_node": {"pve1": {"data_errors": 2}}}}},
+    {"standard": {"tank": {"pool": "tank", "blocksize": "32k"}}, "nodes": ["pve1"], "fail_on": "never"},
+    has_inventory=True,
+)
+"""Only a shell shows the errors of its pool, and the report after the repair has to keep them."""
 NO_DATASETS = play(
     UNLISTED,
     {"standard": NEW | TANK, "create_datasets": False, "fail_on": "never"},
@@ -201,6 +207,7 @@ ROWS = [
     Row("standard.old.state", MOVE, has("old"), False),
     Row("standard.old.move_to", MOVE, disks_of(200), ["zone"]),
     Row("nodes", ONE_SHELL, nodes_of("new"), "pve1"),
+    Row("nodes", DAMAGED, lambda run: list(run.findings), ["pool-unhealthy"]),
     Row("nodes", NO_SHELL, finds("dataset-missing"), True),
     Row("repair", REPAIR, finds("storage-drift"), False),
     Row("repair", REPORT, lambda run: bool(run.storages["tank"].get("sparse")), False),
