@@ -75,6 +75,7 @@ def test_giving_up_names_the_tasks_that_are_owed(start):
     killed(lab, "release", **hooks.options)
     text = Job(lab, state="abandoned", take_over=True).succeed().text
     assert "after_drain has not run for pve1, with the guests 100 web, 101 retired, 120 gpu, 200 dns" in text
+    assert "run its tasks yourself" in text
 
 
 def test_giving_up_runs_them_for_the_guests_that_run(start):
@@ -89,6 +90,7 @@ def test_a_node_that_fails_does_not_hold_up_the_guests_that_run_elsewhere(start)
     failed = job(lab, nodes=["pve1"], after=steps.refuse, **cordons.options).run()
     assert cordons.held == {120}
     assert "after_drain has not run for pve1, with the guests 120 gpu." in failed.report["answer"]
+    assert "You need not act" in failed.report["answer"]
     done = job(lab, after=lambda _node: None, **cordons.options).succeed()
     assert (cordons.calls[-1], cordons.held) == (("after", "pve1", {120: "shutdown"}), set())
     assert "after_drain" not in done.report["answer"]
@@ -139,3 +141,4 @@ def test_a_job_without_the_tasks_names_their_guests(start):
     killed(lab, "move", **cordons.options)
     done = job(lab, take_over=True, drop_safeguards=list(cordons.options)).succeed()
     assert "after_drain has not run for pve1, with the guests 100 web." in done.report["answer"]
+    assert "run its tasks yourself" in done.report["answer"]

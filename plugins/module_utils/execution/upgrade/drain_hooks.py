@@ -96,9 +96,12 @@ def forget(run: UpgradeRun, name: str, vmids: list[int]) -> None:
 
 
 def describe_pending_hooks(task: UpgradeTask, progress: UpgradeProgress) -> list[str]:
-    """Return a sentence for each node whose tasks after the drain have not run for all guests."""
+    """Return a text for each node whose tasks after the drain have not run for all guests, and who has to run them."""
+    advice = "You need not act: the upgrade runs it when it continues, as soon as those guests run."
+    if progress.complete or task.request.abandon or AFTER not in task.request.hooks:
+        advice = "The upgrade will not run it, so run its tasks yourself."
     guests: tuple[Guest, ...] = ()
     if progress.owed:
         with ignoring(MobilityError):
             guests = task.resources().guests
-    return [describe_skipped_hooks(name, owed, guests) for name, owed in progress.owed.items()]
+    return [f"{describe_skipped_hooks(name, owed, guests)} {advice}" for name, owed in progress.owed.items()]
