@@ -142,6 +142,21 @@ def test_partners_that_have_left_are_not_sent_back_to_the_vm_that_cannot_follow(
     assert places(lab)[102] != "pve1" and not PRINTED.search(message)
 
 
+def test_no_partner_is_sent_to_a_node_in_maintenance_mode():
+    """The VM has once come from the node of its partner."""
+    earlier = {"node": "pve2", "type": "qmigrate", "id": 100, "ago": "2d", "duration": "45s", "status": "OK"}
+    lab = start({100: VM, 102: VM | {"node": "pve2"}}, faults=[NO_KEY], tasks=[earlier])
+    sh(lab, "pve1", MODE_ON)
+    lab.advance(30)
+    lab.post(
+        "/cluster/ha/rules",
+        {"rule": "shop", "type": "resource-affinity", "affinity": "positive", "resources": "vm:100,vm:102"},
+    )
+    lab.advance(100)
+    message = times_out(lab, "drain", node="pve1")
+    assert "from pve1 to pve2" in message and not PRINTED.search(message)
+
+
 @pytest.mark.parametrize("guest", ["100", ["100", "102"]])
 def test_migrate_without_a_timeout_ends_too(guest):
     lab = three_partners()
@@ -213,6 +228,19 @@ def test_a_healthy_drain_of_five_hours_ends_well(count, memory):
     lab.advance(60)
     assert succeeds(lab, "drain", node="pve1", **TOKEN)["empty"]
     assert lab.now - began > 5 * HOUR
+
+
+def test_a_long_migration_counts_while_the_api_of_its_node_is_silent():
+    lab = start({100: VM | {"memory": "8G", "dirty_rate": 0}}, datacenter={"bwlimit": "migration=540"})
+
+    def go_silent():
+        yield lab.engine.sleep(400)
+        lab.cluster.faults.add({"match": {"path": "^/nodes/pve1/"}, "effect": {"status": 595}})
+        yield lab.engine.sleep(1.5 * HOUR)
+        lab.cluster.faults.clear()
+
+    lab.engine.spawn(go_silent())
+    assert succeeds(lab, "drain", node="pve1")["empty"]
 
 
 def test_ha_may_try_in_vain_while_a_long_backup_locks_the_vm():

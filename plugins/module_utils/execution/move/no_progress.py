@@ -14,11 +14,12 @@ from dataclasses import dataclass, field
 from ...api import read
 from ...api.errors import ApiError, TimedOut
 from ...api.session import Session
-from ...api.task_list import BACKUP, MIGRATIONS, STOPS, ListedTask, newest_tasks
+from ...api.task_list import BACKUP, MIGRATIONS, STOPS, ListedTask, TaskList, cluster_tasks, newest_tasks
 from ...common.ignoring import ignoring
 from ...model.cluster.resources import Guest
 from ...model.cluster.task_types import Reach, reach_of
 from ...model.ha.manager import MOVING
+from ..locate import is_node_offline
 from .ha_attempts import explain_ha_attempts
 
 LIMIT_S = 3600.0
@@ -92,7 +93,7 @@ class ProgressWatch:
             if now is None:
                 continue
             with ignoring(ApiError):
-                tasks = newest_tasks(self.session, node)
+                tasks = self._read_tasks(node)
                 migrated = (task for task in tasks.of_type(*MIGRATIONS).succeeded() if now - task.end <= passed_s)
                 if any(map(self._count_task, migrated)):
                     self._idle_looks.clear()
@@ -104,6 +105,14 @@ class ProgressWatch:
                 if any(now - job.last_try >= LOOK_EVERY_S for job in runs):
                     return True
         return False
+
+    def _read_tasks(self, node: str) -> TaskList:
+        """Return the newest tasks of a node. If only its API is silent, the other nodes know what it runs."""
+        with ignoring(ApiError):
+            return newest_tasks(self.session, node)
+        if is_node_offline(self.session, node):
+            return TaskList()
+        return cluster_tasks(self.session.get).on_node(node)
 
     def _count_task(self, task: ListedTask) -> bool:
         """Return whether a task counts as progress. A migration uses up one of its guest's attempts for that."""
