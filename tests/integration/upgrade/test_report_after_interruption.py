@@ -65,6 +65,22 @@ def test_so_does_one_that_has_lost_the_journal_of_the_drain(start):
     assert MISSING in Job(lab, pinned="auto", folder=folder, take_over=True).succeed().report["answer"]
 
 
+def test_nothing_is_missing_if_the_drain_had_not_begun(start):
+    def kill():
+        if not killed and any(Path().glob("*/*/upgrade-moves.jsonl")):
+            killed.append(lab.now)
+            raise Killed
+
+    killed = []
+    lab = start(kill)
+    first = Job(lab, pinned="stop")
+    with pytest.raises(Killed):
+        first.run()
+    assert not migrations(lab)
+    report = Job(lab, pinned="stop", folder=first.variables["folder"], take_over=True).succeed().report
+    assert MISSING not in report["answer"] and report["totals"]["moves"] == len(migrations(lab))
+
+
 def test_nothing_is_missing_after_a_canary_on_the_same_controller(start):
     lab = start()
     first = Job(lab, pinned="stop", max_nodes=1).succeed()

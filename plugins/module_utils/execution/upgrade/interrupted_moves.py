@@ -22,7 +22,7 @@ from ..move.follow import MoveFollower
 from ..move.handle import MoveHandle
 from ..move.outcome import success_values
 from ..move.verdict import MoveState
-from .journal import write_journal
+from .journal import writable, write_journal
 from .run import UpgradeRun
 
 
@@ -48,7 +48,11 @@ def note_new_run(run: UpgradeRun, record: WorkRecord | None) -> None:
 def note_start_of_drain(run: UpgradeRun, rows: Sequence[str]) -> None:
     """Save that the next journal of moves belongs to these rows of the report."""
     _count_open_drain(run)
-    Journal(journal_of_moves(run), []).renew()
+    path = journal_of_moves(run)
+    Journal(path, []).renew()
+    with writable(path):
+        # An empty file shows that the drain has moved nothing, unlike a lost one.
+        path.touch(mode=0o600)
     run.journal["draining"] = list(rows)
     write_journal(run.task.journal_path, run.journal)
 
@@ -67,10 +71,11 @@ def _count_open_drain(run: UpgradeRun) -> None:
     rows = run.journal.pop("draining", None)
     if not rows:
         return
+    path = journal_of_moves(run)
     state = None
     with ignoring(Invalid):
-        state = RunState.read(Journal.open(journal_of_moves(run)))
-    if state is None or state.plan is None:
+        state = RunState.read(Journal.open(path))
+    if state is None or not path.exists():
         run.journal["incomplete"] = True
         return
     for entry in state.entries.values():
