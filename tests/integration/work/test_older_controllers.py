@@ -11,13 +11,15 @@ from tests.helpers.inprocess import Killed
 from tests.helpers.upgrade_job import outdated
 from tests.helpers.wire import scratch
 from tests.integration.upgrade.steps import places
-from tests.integration.witness.releases import has_history
+from tests.integration.witness.releases import COMMITS, has_history
 from tests.integration.work.older_controllers import controller_of, load_release
 
 pytestmark = pytest.mark.always
 
-CHECKOUT, LAST, BEFORE_LAST = "checkout", "1.11.0", "1.10.0"
-PAIRS = list(permutations((CHECKOUT, LAST, BEFORE_LAST), 2))
+CHECKOUT, RELEASES = "checkout", list(COMMITS)[-2:]
+PAIRS = list(permutations((CHECKOUT, *RELEASES), 2))
+WITHOUT_OPTIONS = "1.10.0"
+"""It neither records options nor repeats them."""
 
 
 @pytest.fixture(scope="module")
@@ -25,7 +27,7 @@ def controllers(tmp_path_factory):
     if not has_history():
         pytest.skip("this checkout lacks the history")
     folder = tmp_path_factory.mktemp("releases")
-    return {CHECKOUT: controller_of()} | {release: load_release(release, folder) for release in (LAST, BEFORE_LAST)}
+    return {CHECKOUT: controller_of()} | {release: load_release(release, folder) for release in RELEASES}
 
 
 @pytest.fixture
@@ -44,7 +46,7 @@ def lab():
 
 def with_options(first, second, **options):
     """Options make 1.11.0 write format 11, which 1.10.0 cannot read."""
-    return {} if (first, second) == (LAST, BEFORE_LAST) else options
+    return {} if (first, second) == ("1.11.0", WITHOUT_OPTIONS) else options
 
 
 def assert_avoids_pve1(controller, lab):
@@ -58,9 +60,8 @@ def test_a_drain_is_seen_and_ended(controllers, lab, first, second):
     with scratch():
         (work,) = controllers[second].succeeds(lab, "status_info")["work"]
         assert (work["state"], [guest["vmid"] for guest in work["away"]]) == ("waiting", [100, 101])
-        assert ("parallel=1" in work["command"]) == (BEFORE_LAST not in (first, second))
-        if second != BEFORE_LAST:
-            assert_avoids_pve1(controllers[second], lab)
+        assert ("parallel=1" in work["command"]) == (WITHOUT_OPTIONS not in (first, second))
+        assert_avoids_pve1(controllers[second], lab)
         controllers[second].succeeds(lab, "drain", node="pve1", state="returned")
     assert (places(lab)[100], places(lab)[101]) == ("pve1", "pve1")
     assert not controllers[first].succeeds(lab, "status_info")["work"]
@@ -77,7 +78,7 @@ def test_an_interrupted_upgrade_is_seen_and_finished(controllers, lab, first, se
         controllers[first].Job(lab, order=["pve1"], before_step=kill, **options).run()
     (work,) = controllers[second].succeeds(lab, "status_info")["work"]
     assert work["cordoned"] == ["pve1"]
-    assert ("max_nodes=1" in work["command"]) == (BEFORE_LAST not in (first, second))
+    assert ("max_nodes=1" in work["command"]) == (WITHOUT_OPTIONS not in (first, second))
     assert_avoids_pve1(controllers[second], lab)
     with controllers[second].connected(lab):
         controllers[second].Job(lab, take_over=True).succeed()
