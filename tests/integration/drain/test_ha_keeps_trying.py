@@ -275,9 +275,10 @@ def test_ha_may_try_in_vain_while_a_replication_has_the_lock():
     assert lab.now - began > 2 * HOUR
 
 
-def test_a_drain_that_gives_up_behind_a_replication_names_its_rate():
-    result = task(nightly_replica("15h"), "drain", node="pve1")
-    assert result["failed"] and "the rate of 100-0 limits it to 5 MB/s" in result["msg"]
+@pytest.mark.parametrize("timeout", ["0", "10m"])
+def test_a_drain_that_gives_up_behind_a_replication_names_its_rate(timeout):
+    result = task(nightly_replica("15h"), "drain", node="pve1", timeout=timeout)
+    assert result["failed"] and re.search("rate of 100-0 limits .* to 5 MB/s", result["msg"])
 
 
 def test_migrate_is_not_done_while_ha_takes_the_vm_back():

@@ -174,3 +174,11 @@ def test_groups_that_have_not_become_rules_are_found_when_the_last_node_runs_9()
     assert ready(lab)["ready"] is True, "nodes can be taken away"
     assert ready(lab, node="pve2", timeout=600)["ready"] is True
     assert [rule["rule"] for rule in lab.get("/cluster/ha/rules")] == ["ha-group-first"]
+
+
+def test_a_first_copy_that_holds_the_cluster_up_names_its_rate() -> None:
+    disk = {"storage": "tank", "size": "100G", "used": "50G"}
+    lab = start(guests={100: {"node": "pve1", "disk": disk}})
+    lab.post("/cluster/replication", {"id": "100-0", "type": "local", "target": "pve2", "rate": 5})
+    lab.advance(120)
+    assert "first run, which its rate limits to 5 MB/s" in problems(lab, first_runs=True)["replication"]

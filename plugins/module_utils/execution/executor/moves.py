@@ -55,7 +55,7 @@ from ..move.prepare import MoveDecision
 from ..move.request import MoveRequest
 from ..move.restart import make_follower
 from ..move.start import restarting_with_vm, start_move
-from ..move.sync import why_replicating
+from ..move.sync import describe_running_rates, why_replicating
 from ..node.cordon import FRESH_S
 from ..power.booting import why_not_ready
 from ..power.debts import is_owed_after_migration
@@ -696,12 +696,14 @@ class StepMoves:
 
     def timeout_error(self, timeout: float) -> TimedOut:
         """Return the error for work that did not end in time."""
-        left = sum(entry.open for entry in self.state.entries.values()) - len(self.followers)
+        guests = [entry.guest for entry in self.state.entries.values() if entry.open]
+        left = len(guests) - len(self.followers)
+        rates = describe_running_rates(self.session, guests)
         where = self.state.node or "the guests"
         return TimedOut(
             f"The work on {where} did not end within {timeout:g} s, with"
             f" {format_count(len(self.followers), 'migration')}"
-            f" still in progress and {left} not started. Run this again to resume, or raise timeout.",
+            f" still in progress and {left} not started.{rates} Run this again to resume, or raise timeout.",
             journal=str(self.state.journal.path),
         )
 

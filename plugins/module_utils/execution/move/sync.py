@@ -7,9 +7,11 @@ Replication runs are no tasks: a run shows as ``pid``, its end as a newer ``last
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 
+from ...api import read
 from ...api.errors import (
+    ApiError,
     Locked,
     Lost,
     NotFound,
@@ -38,6 +40,16 @@ def why_replicating(label: str, jobs: Iterable[ReplicationJob]) -> str:
             rate = f", and the rate of {job.id} limits it to {job.rate:g} MB/s" if job.rate else ""
             return f"the replication of {label} is running{rate}"
     return ""
+
+
+def describe_running_rates(session: Session, guests: Collection[Guest]) -> str:
+    """Return a sentence on the limit of each job of these guests that runs now, for a timeout."""
+    vmids = {guest.vmid for guest in guests}
+    jobs: list[ReplicationJob] = []
+    for node in sorted({guest.node for guest in guests}):
+        with ignoring(ApiError):
+            jobs += [job for job in read.replication_on(session, node) if job.running and job.guest in vmids]
+    return "".join(job.describe_rate() for job in jobs)
 
 
 def job_to_sync(

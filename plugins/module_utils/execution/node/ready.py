@@ -487,6 +487,8 @@ def _job_problem(session: Session, job: ReplicationJob, node: str, ahead: str | 
         return Problem("replication", f"{name} fails ({failure.cause})", failure.cure, node=node)
     if not job.last_sync:
         text = f"{name} has not finished its first run" if job.running else f"{name} has never run"
+        if job.running and job.rate:
+            text += f", which its rate limits to {job.rate:g} MB/s"
         remedy = f"wait for job {ahead}" if ahead else see_log
         return Problem("replication", text, remedy, node=node, passes=True, copying=ahead is not None)
     if now and job.next_sync > 1 and not ahead and now - job.next_sync > LATE:
