@@ -21,6 +21,7 @@ GAP = "…"
 """Stands for what is only known when the command is sent."""
 ADVICE = {
     "execution/guest/full_pool.py": ("qm resume",),
+    "execution/move/ha_attempts.py": ("ha-manager migrate",),
     "execution/node/health.py": ("corosync-cfgtool -s", "ip link"),
     "execution/node/keys.py": ("zfs get keystatus",),
     "execution/node/provided.py": ("pvesm status", "systemctl status"),
