@@ -47,7 +47,8 @@ def test_a_pasted_command_reaches_the_same_cluster_and_has_no_secret(tmp_path):
     with running_lab({"nodes": NODES, "guests": {100: VM}}) as lab:
         shell(lab, tmp_path, f"{start} pve.mobility.evacuate_node -e node=pve1")
         status = shell(lab, tmp_path, f"{start} pve.mobility.status -e @consent.yml")
-        [command] = re.findall("ansible-playbook .*", status)
+        command, only_restore = re.findall("ansible-playbook .*", status)
+        assert only_restore == command.replace("state=returned", "state=restored")
         assert re.search(r"clusters' -u admin -e @\S*login.yml -e pve_hosts=office pve", command)
         assert "hidden" not in command and "consent" not in command
         shell(lab, tmp_path, command)
