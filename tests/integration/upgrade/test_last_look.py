@@ -181,3 +181,13 @@ def test_a_migration_that_began_before_the_upgrade_is_no_recovery():
     with scratch(), connected(lab):
         Job(lab, nodes=["pve1"], homing="end", before_step=migrate_first).succeed()
     assert places(lab) == {SLOW: "pve3"}
+
+
+def test_a_guest_that_crashes_long_after_its_migration_fails_the_upgrade(lab):
+    def kill_process(_node):
+        lab.advance(600)
+        lab.cluster.nodes["pve3"].running.pop(WEB)
+        lab.advance(30)
+
+    job = Job(lab, nodes=["pve2"], to=["pve3"], homing="end", after=kill_process).run()
+    assert "101 web (stopped on pve3) ran before" in job.error
