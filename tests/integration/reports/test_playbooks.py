@@ -51,7 +51,8 @@ def test_a_failure_is_one_sentence(lab: Lab) -> None:
 def test_disks_move(lab: Lab) -> None:
     given = {"guest": "stopped", "storage": "tank", "delete": "true"}
     assert "FAILED! => timeout: " in play("pve.mobility.move_disk", lab, variables={**given, "move_timeout": "x"})
-    outcome = play("pve.mobility.move_disk", lab, variables={**given, "move_timeout": "1h"})
+    assert "leave, cancel" in play("pve.mobility.move_disk", lab, variables={**given, "on_timeout": "x"})
+    outcome = play("pve.mobility.move_disk", lab, variables={**given, "move_timeout": "1h", "on_timeout": "cancel"})
     assert "reserved name" not in outcome
     assert "\n101 stopped: scsi0 is on tank\n" in outcome, outcome.text
     assert lab.api("/nodes/pve1/qemu/101/config")["scsi0"].startswith("tank:")
