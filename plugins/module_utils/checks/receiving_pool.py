@@ -111,8 +111,13 @@ def judge_pool(
         )
 
 
+def full_margin(pool: StorageStatus) -> int:
+    """Return the free bytes below which a pool is as good as full."""
+    return min(_FULL_BYTES, pool.total // 100)
+
+
 def _is_filled(pool: StorageStatus, need: SpaceNeed) -> bool:
     """Return whether the data is known to fill a pool that holds other data."""
-    margin = min(_FULL_BYTES, pool.total // 100)
+    margin = full_margin(pool)
     holds_data = pool.total - pool.avail > margin
     return need.least_lasting > 0 and holds_data and pool.avail - need.least_lasting < margin

@@ -52,7 +52,7 @@ def test_a_thick_replica_that_fills_its_pool_needs_a_consent(sparse_now, access)
 
 
 @pytest.mark.parametrize(
-    ("free", "source", "warnings"), [(356, 900, ["space-headroom"]), (500, 346, ["space-source"]), (500, 500, [])]
+    ("free", "source", "warnings"), [(356, 900, ["space-headroom"]), (500, 356, ["space-source"]), (500, 500, [])]
 )
 def test_both_pools_keep_their_headroom_or_are_warned_of(free, source, warnings):
     result = succeeds(start(free, source_gib=source), "replication_job", **JOB)
@@ -99,5 +99,23 @@ def test_a_node_that_cannot_list_its_volumes_may_have_thick_ones():
 
 
 def test_a_snapshot_that_fits_is_said_to_take_the_headroom():
-    (warning,) = succeeds(start(500, source_gib=346), "replication_job", **JOB)["warnings"]
+    (warning,) = succeeds(start(500, source_gib=356), "replication_job", **JOB)["warnings"]
     assert "% should stay free" in warning
+
+
+def test_a_first_snapshot_that_fills_its_own_pool_needs_a_consent():
+    lab = start(500, source_gib=346)
+    assert refusal(task(lab, "replication_job", **JOB))["id"] == "space-source"
+    succeeds(lab, "replication_job", accept=["space-source"], wait_for_sync=True, **JOB)
+    assert lab.get("/nodes/pve1/storage/tank/status")["avail"] < 3.46 * GIB
+
+
+def test_first_snapshots_add_up_and_count_once_for_all_targets():
+    tank = {"type": "zfspool", "pool": "tank", "thin": False, "size": "2T", "per_node": {"pve1": {"size": "600G"}}}
+    guest = {"node": "pve1", "disk": {"storage": "tank", "size": "200G", "used": "140G"}}
+    nodes = ["pve1", "pve2", "pve3"]
+    lab = Lab.from_dict({"nodes": nodes, "storages": {"tank": tank}, "guests": {100: guest, 101: guest}})
+    lab.advance(60)
+    result = task(lab, "replication_policy", rules=[{"guests": {"vmids": [100, 101]}, "replicas": nodes}])
+    assert "space-source" in str(result)
+    assert [job["guest"] for job in lab.get("/cluster/replication")] == [100, 100]
