@@ -154,7 +154,7 @@ def judge_move(move: MoveFacts) -> Iterator[Finding]:
     yield from found
     yield from ha.check_ha_retries(move, _judge_single_move)
     if move.precondition.dependents:
-        blocking = {item.id for item in found if item.severity is Severity.BLOCK}
+        blocking = [item for item in found if item.severity is Severity.BLOCK]
         yield from partners.check_ha_partners(move, _judge_single_move, blocking)
 
 

@@ -17,7 +17,8 @@ MOST_OF_A_KIND = 8
 def describe_causes(findings: Iterable[Finding]) -> list[str]:
     """Return a clause for each kind of finding, with its ID and its remedies. The certain ones come first."""
     clauses = []
-    for kind, alike in group_by_key((item.id, item) for item in sorted(findings, key=_is_unsure)).items():
+    by_cause = group_by_key((_cause(item), item) for item in sorted(findings, key=_is_unsure))
+    for (kind, _of_partner), alike in by_cause.items():
         messages = list(dict.fromkeys(item.message for item in alike))
         spelled_out = messages[:MOST_OF_A_KIND]
         remedies = dict.fromkeys(item.remedy for item in alike if item.message in spelled_out)
@@ -33,6 +34,11 @@ def format_refusal(what: str, causes: Sequence[str]) -> str:
     if len(causes) == 1:
         return f"{what}: {causes[0]}."
     return "\n".join([f"{what}:", *(f"  - {cause}." for cause in causes)])
+
+
+def _cause(finding: Finding) -> tuple[str, str]:
+    """Return the ID, and that of the partner's finding which it stands for. A long list must hide no kind of loss."""
+    return finding.id, finding.evidence.get("because", "")
 
 
 def _is_unsure(finding: Finding) -> bool:

@@ -293,8 +293,8 @@ EMPTIED = WorkSummary("drain", "pve2", emptied=True)
         (target(status="not readable", state=unread("storages")), "block node-offline"),
         (target(status="unknown"), "block node-offline"),
         (target((replace(EMPTIED, subject="pve3"),), maintenance=True, state=managed()), "block node-maintenance"),
-        (target((EMPTIED,), maintenance=True), "block node-maintenance"),
-        (target(maintenance=True, cordon="upgrade"), "block node-maintenance"),
+        (target((EMPTIED,), maintenance=True), "block node-maintenance, block node-drained"),
+        (target(maintenance=True, cordon="upgrade"), "block node-maintenance, block node-cordoned"),
         (
             replace(target((EMPTIED,), {"node_facts": (NodeFacts("pve2", uptime=5),)}), must_stay=True),
             "warn node-drained",

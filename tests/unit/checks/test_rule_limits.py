@@ -147,9 +147,10 @@ def test_a_partner_moves_as_the_guest_does_under_its_own_rules(partner, mode, it
     ]
 
 
-def test_a_partner_that_cannot_move_is_reported_once():
-    found = check_ha_partners(with_partner(), lambda _move: [block(name, "no", "wait") for name in "abc"], ["a"])
-    assert [item.evidence["because"] for item in found] == ["b"]
+def test_each_finding_of_a_partner_is_reported_unless_the_guest_has_the_same():
+    findings = [block(name, f"no {name}", "wait") for name in "abc"]
+    found = check_ha_partners(with_partner(), lambda _move: findings, findings[:1])
+    assert [item.evidence["because"] for item in found] == ["b", "c"]
 
 
 ON_START = {"options": ClusterOptions(rebalance_on_start=True)}

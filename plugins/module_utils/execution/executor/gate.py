@@ -252,12 +252,20 @@ class MoveGate:
 
 
 def shorten_refusal(refusal: Blocked, guest: Guest, targets: tuple[str, ...], accept: Collection[str]) -> Blocked:
-    """Return the refusal with its first cause only. In a large cluster, there is one for each of many targets."""
+    """Return the refusal with its first cause, and the other losses that the same consent would allow.
+
+    In a large cluster, there are causes for each of many targets.
+    """
     findings = refusal.setback.findings
     causes = [item for item in findings if item["severity"] == Severity.BLOCK.value and item["id"] not in accept]
     if len(targets) < 3 or not causes:
         return refusal
-    why = "{message} ({id}); {remedy}".format_map(causes[0])
+    named: dict[tuple[object, ...], str] = {}
+    for item in causes:
+        if item["id"] == causes[0]["id"]:
+            loss = tuple(item["evidence"].get(key) for key in ("sid", "because"))
+            named.setdefault(loss, "{message} ({id}); {remedy}".format_map(item))
+    why = ". ".join(named.values())
     return Blocked(
         f"{guest.label} cannot migrate to {targets[0]}{and_more(len(targets) - 1)}: {why}.", **refusal.details
     )

@@ -10,7 +10,7 @@ from functools import partial
 
 from ...checks.devices import FORCED
 from ...checks.media import CLOUDINIT_NAME
-from ...checks.nodes import CORDONED
+from ...checks.nodes import CORDONED, DRAINED
 from ...checks.receiving_pool import HEADROOM
 from ...checks.replication import HELD
 from ...model.cluster.resources import Guest
@@ -112,7 +112,8 @@ def _move_home(run: Recovery, guests: Sequence[Guest], *accepted: str) -> None:
     request = replace(run.request.move, targets=(run.node,), timeout=run.request.timeout)
     request = replace(request, proofs=replace(request.proofs, inside=partial(run_inside, run)))
     # The cordon of this recovery only protects guests whose old disks are still in the way, and none of those moves.
-    accept = frozenset({CORDONED.id, *accepted})
+    # An earlier drain of the node does not keep its own guests away.
+    accept = frozenset({CORDONED.id, DRAINED.id, *accepted})
     request = replace(request, accept=accept | _ENDED_BY_RELEASE if run.check else accept)
     if not run.check:
         run.require_lease()
