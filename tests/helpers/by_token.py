@@ -5,6 +5,7 @@
 import importlib
 import re
 import shlex
+from contextlib import contextmanager
 from functools import partial
 from unittest import mock
 
@@ -36,21 +37,30 @@ def token_for(lab, *features):
     )
 
 
-def session_of(lab, features=(), shells=True):
-    """:param features: none for root."""
+@contextmanager
+def failing(lab, fault):
+    """Give the lab a fault for a while."""
+    added = lab.cluster.faults.add(fault)
+    yield
+    lab.cluster.faults.clear(added.id)
+
+
+def session_of(lab, features=(), shells=True, privileges=()):
+    """:param features: none for root. :param privileges: pairs of a path and a privilege, instead of features."""
     node = next(node.name for node in lab.cluster.nodes.values() if node.up)
-    session = LabSession(lab, auth=token_for(lab, *features) if features else "root-token", node=node)
+    auth = token_for(lab, *features) if features else "root-token"
+    session = LabSession(lab, auth=grant(lab, privileges) if privileges else auth, node=node)
     if shells:
         session.host_of = lambda _session, name: LabHost(lab.cluster, name)
     return session
 
 
-def task(lab, name, *, features=(), shells=True, check=False, of_action=None, **options):
+def task(lab, name, *, features=(), shells=True, privileges=(), check=False, of_action=None, **options):
     """Return the result of a module, also that of a failure. :param of_action: what its action plugin adds."""
     module = importlib.import_module(f"{MODULES}.{name}")
     checked = ArgumentSpecValidator(module.SPEC).validate({**ACCESS, "api_host": ["lab"], **options})
     assert not checked.error_messages
-    session = session_of(lab, features, shells)
+    session = session_of(lab, features, shells, privileges)
     with (
         mock.patch.object(surface, "Session", lambda _connection: session),
         mock.patch.object(reader, "ThreadPoolExecutor", AtOnce),

@@ -38,6 +38,15 @@ def report_unread_parts(scope: Scope) -> Iterator[Finding]:
         )
 
 
+def unread_refusal(kind: Kind, doubt: str, unread: Unknown, vmid: int) -> Finding:
+    """Return the refusal of a change that may cause a loss of this kind, because a read has failed.
+
+    :param doubt: what is unknown, as the words after "whether".
+    """
+    message = f"it is unknown whether {doubt}, because {unread.part} could not be read: {unread.why.rstrip('.')}"
+    return kind.found(message, f"{unread.remedy}, and run this again", guest=vmid).unless_accepted()
+
+
 def _is_relevant(scope: Scope, item: Unknown) -> bool:
     """Return whether an unread part matters to the guests and nodes in scope."""
     if item.vmid is not None and scope.only_guests is not None and item.vmid not in scope.only_guests:

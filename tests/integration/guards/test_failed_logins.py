@@ -75,6 +75,28 @@ def test_an_encrypted_disk_does_not_go_where_nobody_can_look(lab, monkeypatch):
     assert succeeds(lab, "migrate", guest="101", target="pve1")["changed"]
 
 
+@pytest.mark.parametrize(
+    ("module", "options", "finding"),
+    [
+        ("migrate", {"target": "pve2", "target_storage": "tank"}, "disk-encryption-unknown"),
+        ("move_disk", {"disk": "all", "storage": "tank"}, "disk-encryption-unknown"),
+    ],
+)
+def test_no_disk_is_stored_in_clear_text_because_the_login_to_its_node_fails(
+    lab, monkeypatch, module, options, finding
+):
+    fail_logins(monkeypatch, pve3=99)
+    assert f"accept={finding}" in fails(lab, module, guest="101", **options)
+    assert lab.cluster.storages.find("safe:vm-101-disk-0", "pve3")
+
+
+def test_a_new_job_from_such_a_node_needs_a_target_that_encrypts(lab, monkeypatch):
+    fail_logins(monkeypatch, pve1=99)
+    assert "accept=replica-decrypted" in fails(lab, "replication_job", guest="100", target="pve2")
+    fail_logins(monkeypatch, pve3=99)
+    assert succeeds(lab, "replication_job", guest="101", target="pve2")["created"]
+
+
 def test_an_upgrade_stays_open_while_a_failed_login_keeps_a_guest_away(monkeypatch):
     nodes = {"pve1": {"release": "9.1", "upgrade": "9.2"}, "pve2": {"release": "9.2"}, "pve3": {"release": "9.2"}}
     lab = Lab.from_dict({"nodes": nodes, "guests": {100: {"node": "pve1", "memory": "1G", "disk": "local-zfs:2G"}}})

@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """After a call that succeeds without a finding of its own, everything that worked before still works.
 
-No warning excuses the loss of a guest's last replica, its failover, its backups or its encryption.
+No warning excuses the loss of a guest's last replica, its failover, its backups or its encryption. A failover
+counts if the lab's HA starts the guest from each choice that it has, right after the call.
 
 ``python -m tests.integration.predictions.afterwards --cases 5000`` is the long run.
 """
@@ -11,22 +12,40 @@ import argparse
 import copy
 import sys
 from collections import Counter
+from contextlib import nullcontext
+from functools import partial
+from unittest import mock
 
+from ansible_collections.pve.mobility.plugins.module_utils.api.errors import NodeUnreachable
 from ansible_collections.pve.mobility.plugins.module_utils.checks.finding import Severity
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.collect import (
     SnapshotParts,
     collect_snapshot,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_cluster
-from tests.helpers.by_token import session_of, sh, task
+from tests.helpers import by_token
+from tests.helpers.by_token import failing, session_of, sh, task
 from tests.helpers.client import Lab
+from tests.helpers.failover import survivals, survives
 from tests.helpers.inprocess import reading
+from tests.helpers.lab_host import LabHost
 from tests.helpers.wire import scratch
 from tests.integration.predictions.draw import GUEST
-from tests.integration.predictions.draw_calls import draw_call, draw_call_with_defaults, draw_protected_call
+from tests.integration.predictions.draw_calls import (
+    draw_call,
+    draw_call_with_defaults,
+    draw_failover_call,
+    draw_protected_call,
+)
 from tests.integration.predictions.protections import is_shared_instead, protections
 
 HOUR = 3600
+DRAWS = {
+    "usual": draw_call,
+    "defaults": draw_call_with_defaults,
+    "protected": draw_protected_call,
+    "failover": draw_failover_call,
+}
 HARMLESS = {"disk-replica-lost", "replica-full-copy", "thin-lost", "snapshots-unsupported", "pending-changes"}
 """Warnings of a cost, which excuse no harm."""
 
@@ -38,7 +57,46 @@ def start(call):
     for node, dataset in call.made_clear:
         sh(lab, node, f"zfs create -p {dataset}")
     lab.advance(60)
+    if call.offline:
+        lab.cluster.power_off(lab.cluster.nodes[call.offline])
+        lab.advance(240)
     return lab
+
+
+def run(lab, call):
+    """Return the result of the call, with its token and its trouble."""
+
+    def log_in(cluster, name):
+        if name == call.without_ssh:
+            raise NodeUnreachable(f"{name} cannot be reached by SSH (Connection refused).")
+        return LabHost(cluster, name)
+
+    fault = {"match": {"method": "GET", "path": f"^{call.failing_read}$"}, "effect": {"status": 500, "reason": "no"}}
+    with (
+        scratch(),
+        mock.patch.object(by_token, "LabHost", log_in),
+        failing(lab, fault) if call.failing_read else nullcontext(),
+    ):
+        return task(lab, call.module, privileges=call.privileges, **call.options)
+
+
+def has_lost_failover(call):
+    """Return whether the guest survives the loss of its node before the call, but not right after it.
+
+    A migration, and a token that cannot see HA's rules, only have to leave some node that works.
+    """
+
+    def after_call():
+        run(lab := start(call), call)
+        return lab
+
+    if not call.cluster["guests"][GUEST].get("ha"):
+        return False
+    if call.privileges and "rules" in call.cluster["ha"] and call.module == "replication_job":
+        return False
+    is_blind = call.privileges and (call.module == "replication_job" or call.options["storage"] == "near")
+    enough = any if call.module == "migrate" or is_blind else all
+    return not enough(survivals(after_call, GUEST)) and survives(partial(start, call), GUEST)
 
 
 def audit(lab):
@@ -102,10 +160,12 @@ def losses(lab, call):
 def judge(call):
     """Return how the call has ended, and what it has broken without a word."""
     lab = start(call)
+    result = run(lab, call)
+    if result.get("failed"):
+        return "refused", set()
+    if result["changed"] and has_lost_failover(call):
+        return "changed", {f"{GUEST} has lost its failover"}
     with scratch():
-        result = task(lab, call.module, **call.options)
-        if result.get("failed"):
-            return "refused", set()
         lab.advance(HOUR)
         if lost := losses(lab, call):
             return "changed", lost
@@ -113,9 +173,12 @@ def judge(call):
         said = {(item["id"], item.get("guest")) for item in findings if item["id"] not in HARMLESS}
         if said and said - {(item.id, item.guest) for item in audit(start(call))}:
             return "warned", set()
-        if result.get("warnings") and call.module == "replication_job":
+        if result.get("warnings") and call.module.startswith("replication"):
             return "warned", set()
         again = task(lab, call.module, **call.options)
+        if result.get("waiting"):
+            # A policy leaves the removal of a replica to a later run.
+            again = task(lab, call.module, **call.options)
     broken = troubles(lab)
     # A task fails for a job that keeps failing, whoever has broken it.
     has_failing_job = any(trouble.startswith("job ") for trouble in broken) and "Replication job" in again.get(
@@ -136,10 +199,11 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--cases", type=int, default=5000)
     parser.add_argument("--first", type=int, default=0, help="the first seed")
+    parser.add_argument("--kinds", nargs="+", choices=DRAWS, default=list(DRAWS))
     options = parser.parse_args()
     counts = Counter()
     for seed in range(options.first, options.first + options.cases):
-        for call in (draw_call(seed), draw_call_with_defaults(seed), draw_protected_call(seed)):
+        for call in (DRAWS[name](seed) for name in options.kinds):
             end, broken = judge(call)
             counts["wrong" if broken else end] += 1
             if broken:

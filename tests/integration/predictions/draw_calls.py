@@ -12,6 +12,14 @@ from pve_lab.cluster_file import load
 from pve_lab.cluster_file.reader import ClusterFileError
 from tests.integration.predictions.draw import GUEST, LOCAL, SHARED, draw
 
+FAILING_READS = ("/cluster/backup", "/storage")
+SMALL_TOKEN = (
+    *(("/vms", name) for name in ("VM.Audit", "VM.Config.Disk", "VM.PowerMgmt", "VM.Replicate")),
+    *(("/storage", name) for name in ("Datastore.Audit", "Datastore.AllocateSpace")),
+    ("/nodes", "Sys.Audit"),
+)
+"""It may not read HA's settings."""
+
 
 @dataclass(frozen=True)
 class Call:
@@ -22,9 +30,17 @@ class Call:
     """The storages that become sparse when they have their volumes."""
     made_clear: tuple = ()
     """Nodes, each with a dataset that somebody creates there without encryption."""
+    privileges: tuple = ()
+    """All that the token may do, as pairs of a path and a privilege; empty for root."""
+    failing_read: str = ""
+    """A path of the API that answers with an error during the call."""
+    without_ssh: str = ""
+    """The node whose login fails during the call."""
+    offline: str = ""
 
     def text(self):
         head = f"# {self.module}: {self.options}; made sparse: {self.made_sparse}; made clear: {self.made_clear}\n"
+        head += f"# token: {self.privileges}; fails: {self.failing_read}{self.without_ssh}; offline: {self.offline}\n"
         return head + yaml.safe_dump(self.cluster, default_flow_style=None, width=120)
 
 
@@ -93,7 +109,46 @@ def draw_protected_call(seed):
         job = {"schedule": "sat 21:00", "storage": "dumps", "vmid": [GUEST]}
         cluster["backup_jobs"] = {"weekly": job | rng.choice([{}, {}, {"node": "pve1"}])}
     module, options = rng.choice([_migrate, _move_disk, _replication_job, _only_own_node])(rng, cluster)
-    return Call(cluster, module, options | {"guest": str(GUEST)}, made_clear=(("pve2", "tank/vault"),))
+    trouble = rng.choice([{}] * 5 + [{"without_ssh": "pve1"}, *({"failing_read": path} for path in FAILING_READS)])
+    return Call(cluster, module, options | {"guest": str(GUEST)}, made_clear=(("pve2", "tank/vault"),), **trouble)
+
+
+def draw_failover_call(seed):
+    """Draw an HA-managed guest on up to four nodes, with rules, two ZFS storages, and tokens that cannot read HA."""
+    rng = random.Random(f"failover {seed}")
+    names = [f"pve{number}" for number in range(1, rng.choice([4, 5, 5]))]
+    zfs = LOCAL["zfspool"] | {"size": "100G", "sparse": True}
+    storages = {
+        "tank": zfs,
+        "fast": zfs | {"pool": "fast"},
+        "thin": LOCAL["lvmthin"] | {"size": "100G"},
+        "nas": SHARED["nfs"] | {"size": "1T"},
+        "near": SHARED["rbd"] | {"size": "1T", "nodes": names[:2]},
+    }
+    storage = rng.choice(["tank", "tank", "tank", "nas"])
+    guest = {"node": "pve1", "memory": "1G", "scsi0": f"{storage}:1G", "ha": True}
+    if rng.random() < 0.3:
+        guest["scsi1"] = rng.choice(["tank:1G,replicate=0", "nas:1G", f"{storage}:1G"])
+    holders = rng.choice([names[1:], rng.sample(names[1:], rng.randint(1, 2))])
+    if storage == "tank":
+        guest["replicate"] = holders
+    cluster = {"nodes": names, "storages": storages, "guests": {GUEST: guest}, "ha": {"settled": True}}
+    if rng.random() < 0.6:
+        nodes = ["pve1", *rng.choice([holders, holders, rng.sample(names[1:], 2)])]
+        rule = {"type": "node-affinity", "resources": [f"vm:{GUEST}"], "nodes": nodes, "strict": rng.random() < 0.8}
+        cluster["ha"]["rules"] = {rng.choice(["own", "replicas-" + "-".join(sorted(nodes))]): rule}
+    module, options = rng.choice([_migrate, _move_disk, _move_disk, _replication_job, _policy])(rng, cluster)
+    if module != "replication_policy":
+        options["guest"] = str(GUEST)
+    is_small = module in ("move_disk", "replication_job") and rng.random() < 0.3
+    offline = names[-1] if len(names) == 4 and rng.random() < 0.2 else ""
+    return Call(cluster, module, options, privileges=SMALL_TOKEN if is_small else (), offline=offline)
+
+
+def _policy(rng, cluster):
+    others = _other_nodes(cluster)
+    rule = {"guests": {"listed": [str(GUEST)]}, "replicas": ["pve1", *rng.sample(others, rng.randint(1, len(others)))]}
+    return "replication_policy", {"rules": [rule], "ha": rng.choice(["create", "create", "propose"])}
 
 
 def _only_own_node(_rng, _cluster):

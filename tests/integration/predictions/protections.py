@@ -3,18 +3,15 @@
 """What protects the guests of a lab, read from its own state."""
 
 from pve_lab.guests.keys import is_disk
-from pve_lab.ha import rules
-from pve_lab.ha.placement import node_affinity
 from pve_lab.pve import zfs
 
 
 def protections(lab):
-    """Return pairs of a VMID and ``replica``, ``failover``, ``backup`` or ``encryption``."""
+    """Return pairs of a VMID and ``replica``, ``backup`` or ``encryption``."""
     found = set()
     for vmid, guest in lab.cluster.fs.vmlist.items():
         has = {
             "replica": _has_replica(lab, guest),
-            "failover": _has_failover(lab.cluster, guest),
             "backup": _is_backed_up(lab, guest),
             "encryption": _is_encrypted_everywhere(lab.cluster, guest),
         }
@@ -44,24 +41,6 @@ def _is_kept(lab, guest, volid, node):
 def _jobs(lab):
     node = next(node.name for node in lab.cluster.nodes.values() if node.up)
     return [job for job in lab.get("/cluster/replication", node=node) if not job.get("remove_job")]
-
-
-def _has_failover(cluster, guest):
-    sid = f"{'vm' if guest.type == 'qemu' else 'ct'}:{guest.vmid}"
-    resource = cluster.ha.resources().get(sid)
-    if resource is None or resource.state in ("disabled", "ignored"):
-        return False
-    compiled, _dropped = rules.compile_rules(rules.all_rules(cluster), list(cluster.nodes))
-    allowed, _best = node_affinity(compiled, sid, list(cluster.nodes))
-    return any(
-        all(_finds(cluster, volid, node) for volid in _volids(cluster, guest)) for node in allowed - {guest.node}
-    )
-
-
-def _finds(cluster, volid, node):
-    storage = volid.partition(":")[0]
-    is_there = storage in cluster.storages.definitions() and cluster.storages.enabled(storage, node)
-    return is_there and cluster.storages.find(volid, node) is not None
 
 
 def _is_backed_up(lab, guest):

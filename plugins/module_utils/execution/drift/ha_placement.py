@@ -20,9 +20,11 @@ from ...planning.drift.ha_placement import describe_ha_rule, ha_rule_refusal, ha
 from ...planning.drift.placement import rule_holds, rule_holds_now
 from ...planning.loans.loan import Loan
 from ..loans.ha_rules import disable_rules
-from ..replication.policy import HA_USES, RULES, read_ha
+from ..replication.ha_rules import RULES, read_ha
+from ..replication.policy import HA_USES
 from ..rights import read_rights, require_privileges
 from .debts import KIND, apply_record_of
+from .failovers import failover_refusal
 from .loans import lender_of, settle
 from .read import read_found_cluster
 from .run import MOVES, REMOVALS, STOPS, ApplyRun, ApplyStep
@@ -82,8 +84,10 @@ def _enable(run: ApplyRun, name: str) -> None:
     settle(run, [Loan(RULE_DISABLED, name, work=KIND)])
 
 
-def ha_rule_steps(run: ApplyRun, found: FoundCluster, earlier: Mapping[int, Sequence[ApplyStep]]) -> list[ApplyStep]:
-    """Return the steps that write the HA rules for placement rules with ``ha: true``.
+def ha_rule_steps(
+    run: ApplyRun, found: FoundCluster, earlier: Mapping[int, Sequence[ApplyStep]]
+) -> dict[ApplyStep, HaRule]:
+    """Return the steps that write the HA rules for placement rules with ``ha: true``, each with its rule.
 
     They follow our own moves, which are checked, so that the HA manager has nothing left to move.
 
@@ -94,7 +98,7 @@ def ha_rule_steps(run: ApplyRun, found: FoundCluster, earlier: Mapping[int, Sequ
     refused = refused_rules(run, found.state)
     rules = {rule.id: rule for rule in state.ha_rules}
     waiting = list(_missing_ha_rules(run, state))
-    steps: list[ApplyStep] = []
+    steps: dict[ApplyStep, HaRule] = {}
     parts: dict[PlacementRule, list[ApplyStep]] = {}
     while waiting:
         # Proxmox VE judges each write by itself, so a guest has to leave one rule before it joins another.
@@ -103,6 +107,7 @@ def ha_rule_steps(run: ApplyRun, found: FoundCluster, earlier: Mapping[int, Sequ
         waiting.remove((rule, wanted))
         step = _writing_step(run, found, rule, wanted)
         step.why = refused.get(rule) or step.why or ha_rule_refusal(state, wanted, rules.values())
+        step.why = step.why or failover_refusal(run, state, wanted, rules)
         step.depend_on(other for vmid in sorted(rule.guests) for other in earlier.get(vmid, ()))
         if ha_rule_refusal(state, wanted, state.ha_rules):
             step.depend_on(other for other in steps if not other.why)
@@ -112,7 +117,7 @@ def ha_rule_steps(run: ApplyRun, found: FoundCluster, earlier: Mapping[int, Sequ
             part.needs = step.needs
             part.why = part.why or step.why
         parts[rule].append(step)
-        steps.append(step)
+        steps[step] = wanted
         if not step.why:
             rules[wanted.id] = wanted
     return steps
@@ -149,7 +154,7 @@ def _required_allowances(state: ClusterState, wanted: HaRule) -> frozenset[str]:
 def _require_ha_rule_support(run: ApplyRun) -> None:
     """Check that the user may write HA rules, and that the cluster's release has them."""
     require_privileges(read_rights(run.session), HA_USES["create"], "to write HA rules")
-    if read_ha(run.session)[2] != "rule":
+    if read_ha(run.session).kind != "rule":
         raise Unsupported("HA rules need Proxmox VE 9.0. Make an HA group of that name yourself.")
 
 

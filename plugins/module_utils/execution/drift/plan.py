@@ -11,6 +11,7 @@ from dataclasses import replace
 from functools import partial
 
 from ...common.codec import serialize
+from ...model.ha.ha_config import HaRule
 from ...model.records.record import paused_guests
 from ...model.state import ClusterState
 from ...planning.drift.found import FoundCluster
@@ -27,6 +28,7 @@ from ...planning.placement.relaxing import without_rules
 from ..replication.read import guest_of
 from .debts import apply_record_of
 from .disks import StorageRemovalSteps
+from .failovers import HeldRemovals
 from .ha_placement import disabling_step, ha_rule_steps, outdated_rules, refused_rules
 from .ha_replicas import ha_steps
 from .placement import placement_steps
@@ -77,6 +79,9 @@ class _Planner:
         """The steps that the later steps of a guest depend on, by VMID."""
         self._removals: dict[str, list[ApplyStep]] = {}
         """The steps that remove a replica from a node, by node."""
+        self._held = HeldRemovals(run)
+        self._rule_steps: dict[ApplyStep, HaRule] = {}
+        """The possible steps that write HA rules, each with its rule."""
 
     def _assume_change(self, change: Callable[[ClusterState], ClusterState]) -> None:
         """Apply a planned change to the projected cluster, and remember it for later projections."""
@@ -124,16 +129,16 @@ class _Planner:
                 jobs.add(item, self._awaited.get(item.guest.vmid, ()))
         if only is None:
             jobs.rehearse(self._storages, self._found.state)
-        self.steps += jobs.steps
         self._assume_change(jobs.foresee)
         for vmid, step in jobs.additions.items():
             if jobs.items[vmid].missing and not step.why:
                 self._add_prerequisite([vmid], step)
         for node, steps in jobs.removals_by_node().items():
             self._removals.setdefault(node, []).extend(steps)
-        if seen.wanted.ha:
-            self._add_ha_rules([vmid for vmid in seen.rules if only is None or vmid in only])
-        jobs.judge_risks(self._found.state)
+        vmids = [vmid for vmid in seen.rules if only is None or vmid in only]
+        rules = self._plan_ha_rules(vmids) if seen.wanted.ha else []
+        jobs.judge_risks(self._found.state, self._held)
+        self.steps += [*jobs.steps, *rules]
 
     def add_repairs(self) -> None:
         """Add the steps that repair lost replicas."""
@@ -141,16 +146,17 @@ class _Planner:
         repairs.add()
         self.steps += repairs.steps.values()
 
-    def _add_ha_rules(self, vmids: Sequence[int]) -> None:
+    def _plan_ha_rules(self, vmids: Sequence[int]) -> list[ApplyStep]:
         judgement = ha_judgement(self._found, vmids)
         steps = ha_steps(self.run, judgement, self._awaited)
-        self.steps += steps
         made = list(zip(judgement.proposals, steps, strict=False))
         if any(step.why for _proposal, step in made):
-            return
+            return steps
         self._assume_change(partial(with_ha_rules, judgement=judgement))
         for proposal, step in made:
             self._add_prerequisite((int(sid.partition(":")[2]) for sid in proposal.added), step)
+            self._rule_steps[step] = proposal.as_rule()
+        return steps
 
     def add_moves(self) -> Collection[int]:
         """Add the steps that move guests for placement rules, and return the guests that move."""
@@ -180,9 +186,13 @@ class _Planner:
         return planned.targets
 
     def add_final_steps(self) -> None:
-        """Add the steps that write HA rules and narrow storages, and those that ask to correct the file."""
+        """Add the steps that write HA rules, remove what those free, narrow storages, or ask to correct the file."""
         run = self.run
-        self.steps += ha_rule_steps(run, self._found, self._awaited)
+        placing = ha_rule_steps(run, self._found, self._awaited)
+        self._rule_steps |= {step: rule for step, rule in placing.items() if not step.why}
+        rules = {rule.id: rule for rule in self._found.state.ha_rules}
+        rules |= {rule.id: rule for step, rule in placing.items() if not step.why}
+        self.steps += [*placing, *self._held.release(rules.values(), self._rule_steps)]
         self.steps += [*narrowing_steps(run, self._defined, self._removals), *unnamed_steps(run)]
         for item in run.seen.stale:
             why = f"{item.found[0].upper()}{item.found[1:].rstrip('.')}. Run pve.mobility.export with update=true."

@@ -23,7 +23,7 @@ from ...planning.remote.rebuild import TOGETHER_OR_APART
 from ...planning.replication.replica_set import JobChange
 from ...work.steps import Steps
 from ...work.user_cfg import ApiHosts
-from ..replication.policy import RESOURCES, RULES
+from ..replication.ha_rules import RESOURCES, RULES
 from ..replication.read import stale_volume_findings
 from ..replication.writes import Raced, write_job_change
 from ..volume_gate import FRESH_IN_WAVE_S

@@ -26,7 +26,7 @@ from ...model.moves.disk_move import StoredVolume
 from ...model.moves.remote import HA_SETTINGS, Belongings, ClusterFacts, Departure, GuestCopy
 from ...model.replication.jobs import ReplicationJob
 from ...planning.remote.rebuild import TOGETHER_OR_APART
-from ..replication.policy import RESOURCES, RULES
+from ..replication.ha_rules import RESOURCES, RULES
 from ..rights import read_rights, require_privileges
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
 from ..snapshot.networks import with_network_evidence

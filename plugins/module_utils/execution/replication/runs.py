@@ -8,7 +8,7 @@ A running job has a ``pid``. Afterwards it has a newer ``last_sync`` or a higher
 from __future__ import annotations
 
 import enum
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from ...api import read
@@ -79,12 +79,20 @@ class AwaitedRun:
         return RunOutcome.WAITING
 
 
-def run_jobs(session: Session, ids: Sequence[str], deadline: float | None, report: Report) -> dict[str, Replica]:
+def run_jobs(
+    session: Session,
+    ids: Sequence[str],
+    deadline: float | None,
+    report: Report,
+    asked: Mapping[str, AwaitedRun] | None = None,
+) -> dict[str, Replica]:
     """Run the jobs of many guests side by side, and return the verdict on each replica afterwards, by job ID.
 
     The wait for a job ends when it has run, when one of its nodes is offline, or at the deadline.
+
+    :param asked: the runs that have been requested already, by job ID.
     """
-    runs: dict[str, AwaitedRun] = {}
+    runs = dict(asked or {})
     waiting = set(ids)
 
     def all_have_run() -> bool:

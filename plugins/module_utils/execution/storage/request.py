@@ -28,6 +28,7 @@ class DiskRequest:
     :ivar disks: the keys of the disks, such as ``scsi0``; empty for all that are part of the guest.
     :ivar timeout: the time limit in seconds; 0 for none.
     :ivar only_new_id: whether nothing may be copied, even if the two IDs would store new volumes differently.
+    :ivar awaits_jobs: whether the guest's jobs are run and waited for in any case. Their runs delete the old replicas.
     :ivar planned: the definition that the ZFS target will have, in the form of ``GET /storage``; only for a check.
     :ivar other_formats: what takes the place of ``format`` for single disks, by key; see :mod:`formats`.
     """
@@ -46,6 +47,7 @@ class DiskRequest:
     timeout: float = 3600.0
     on_timeout: str = "leave"
     only_new_id: bool = False
+    awaits_jobs: bool = False
     planned: Mapping[str, Any] | None = field(default=None, compare=False)
     other_formats: Mapping[str, str | None] = field(default_factory=dict, compare=False)
 

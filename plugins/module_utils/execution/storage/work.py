@@ -54,6 +54,7 @@ class DiskWork:
     :ivar most_moves: the number of moved disks from which no further copy starts, once the time is up.
     :ivar on_target: the guest's volumes on the target before the first copy; None if that is unknown.
     :ivar limit: the lowest bandwidth limit for the copies.
+    :ivar replicates: whether replication jobs have to copy the moved disks.
     :ivar afterwards: a function that completes the change of the storage ID while the guest is off. If it fails, the
         work fails too.
     """
@@ -73,6 +74,7 @@ class DiskWork:
     asked_at: float = 0.0
     afterwards: Callable[[], object] | None = None
     on_target: frozenset[str] | None = None
+    replicates: bool = False
     limit: RateLimit = field(default_factory=RateLimit)
 
     @property

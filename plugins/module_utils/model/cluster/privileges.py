@@ -144,6 +144,9 @@ USES: tuple[Use, ...] = (
         _optional_need("Sys.Audit", "/nodes/{node}", _ADOPT),
     )),
     Use("move_disk", "stop", "with ``allow_stop``", needs=(Need("VM.PowerMgmt", GUEST),)),
+    Use("move_disk", "replicas", "the guest is replicated and HA-managed, also for ``drain_storage``", needs=(
+        REPLICATE,
+    )),
     Use("move_disk", "ha", "the guest is HA-managed", needs=(
         _optional_need("Sys.Audit", "/", "it is unknown whether HA would migrate the guest at its start"),
     )),
@@ -320,7 +323,7 @@ FEATURES: dict[str, tuple[str, ...]] = {
     "migrate": (*_MOVE, "cluster_info"),
     "target_storage": ("migrate.target_storage", "drain.target_storage"),
     "eject": ("migrate.eject", "drain.eject"),
-    "sync": ("migrate.sync", "drain.sync"),
+    "sync": ("migrate.sync", "drain.sync", "move_disk.replicas"),
     "proof": ("migrate.proof", "drain.proof"),
     "trim": ("migrate.trim", "drain.trim"),
     "move_disk": _MOVE_DISK,

@@ -16,6 +16,8 @@ from ...common.propstring import parse_bool, parse_list
 NODES, RESOURCES = "node-affinity", "resource-affinity"
 FORMER_GROUP = "ha-group-"
 """The upgrade to Proxmox VE 9 turns each group into a rule with this prefix."""
+FOR_REPLICAS = "replicas-"
+"""The prefix of the rules that the collection writes to keep guests on the nodes with their replicas."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,6 +77,11 @@ class HaRule:
     def name(self) -> str:
         """The rule's ID without the prefix that the upgrade gives to former groups."""
         return self.id.removeprefix(FORMER_GROUP)
+
+    @property
+    def is_for_replicas(self) -> bool:
+        """Whether the collection has written the rule, and so may change it."""
+        return self.name.startswith(FOR_REPLICAS)
 
     def prefers(self, node: str, other: str) -> bool:
         """Return whether this node affinity rule prefers ``node`` to ``other``."""

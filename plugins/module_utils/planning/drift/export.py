@@ -22,7 +22,6 @@ from ...model.replication.jobs import ReplicationJob
 from ...model.storage.storages import parse_bwlimits
 from ...model.storage.zfs_storage import CONTENT, values_of
 from ...model.verdicts.ha_placement import normalize_ha_rule
-from ..replication.ha_rules import PREFIX
 from .found import FoundCluster
 from .network import NETWORKS, flat_migration_options
 from .placement import rule_holds
@@ -205,7 +204,7 @@ def _replication_section(found: FoundCluster) -> Section:
         section.notes.append(
             f"HA may start {format_short_list(unguarded)} on a node without a copy. Add replication_ha: create."
         )
-    has_our_rules = any(rule.name.startswith(PREFIX) for rule in found.state.ha_rules)
+    has_our_rules = any(rule.is_for_replicas for rule in found.state.ha_rules)
     if has_our_rules and not judgement.proposals and not judgement.contradictions:
         section.variables["replication_ha"] = "create"
     return section
@@ -266,7 +265,7 @@ def _placement_section(found: FoundCluster) -> Section:
     rules = []
     for ha_rule in found.state.ha_rules:
         rule = _placement_rule_from_ha(found, ha_rule)
-        if rule is None or ha_rule.name.startswith(PREFIX):
+        if rule is None or ha_rule.is_for_replicas:
             continue
         if not rule_holds(found, rule):
             section.notes.append(f"The HA rule {ha_rule.id} does not hold at the moment, so it is left out.")

@@ -15,9 +15,8 @@ from ...checks.effects import RULE_IS_WRITTEN
 from ...checks.ha_rules import RuleChange
 from ...common.propstring import natural_sort_key
 from ...common.quantity import singular_or_plural
-from ...model.ha.ha_config import NODES, HaResource, HaRule
+from ...model.ha.ha_config import FOR_REPLICAS, NODES, HaResource, HaRule
 
-PREFIX = "replicas-"
 LONGEST = 60
 
 
@@ -34,6 +33,9 @@ class RuleProposal:
     resources: list[str]
     added: list[str]
     exists: bool
+
+    def as_rule(self) -> HaRule:
+        return HaRule(self.rule, NODES, tuple(self.resources), nodes=dict.fromkeys(self.nodes, 0), strict=True)
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,8 +95,7 @@ def rules_after(judgement: HaJudgement, before: Iterable[HaRule]) -> dict[str, H
     for name, sids in judgement.rest.items():
         rules[name] = replace(rules[name], sids=tuple(sids))
     for item in judgement.proposals:
-        nodes = dict.fromkeys(item.nodes, 0)
-        rules[item.rule] = HaRule(item.rule, NODES, tuple(item.resources), nodes=nodes, strict=True)
+        rules[item.rule] = item.as_rule()
     return {name: rule for name, rule in rules.items() if rule.sids}
 
 
@@ -129,13 +130,13 @@ def _compare_rules_with_replicas(
             lacking.setdefault(nodes, []).append(sid)
         elif rule.active and rule.positive and rule.strict and rule.nodes.keys() <= set(nodes):
             found.fine.append(sid)
-        elif rule.name.startswith(PREFIX):
+        elif rule.is_for_replicas:
             lacking.setdefault(nodes, []).append(sid)
             found.rest[rule.id] = [item for item in found.rest.get(rule.id, rule.sids) if item != sid]
         else:
             found.contradictions.append(_contradiction(sid, rule, nodes))
     for nodes, sids in sorted(lacking.items()):
-        name = replica_rule_name(nodes)
+        name = _free_rule_name(nodes, by_id, found.rest)
         if name in disabled:
             # It is created again.
             found.rest[name] = []
@@ -148,10 +149,21 @@ def _compare_rules_with_replicas(
     return found
 
 
+def _free_rule_name(nodes: tuple[str, ...], by_id: Mapping[str, HaRule], rest: Mapping[str, list[str]]) -> str:
+    """Return the name for a rule with these nodes. A rule that has got other nodes keeps its guests, and its name."""
+    name = usual = replica_rule_name(nodes)
+    emptied = {id for id, sids in rest.items() if not sids}
+    number = 1
+    while name in by_id and name not in emptied and by_id[name].nodes.keys() != set(nodes):
+        number += 1
+        name = f"{usual}_{number}"
+    return name
+
+
 def replica_rule_name(nodes: Iterable[str]) -> str:
     """Return the name of the rule that guests on these nodes share."""
-    name = PREFIX + "-".join(sorted(nodes))
-    return name if len(name) <= LONGEST else PREFIX + hashlib.sha256(name.encode()).hexdigest()[:16]
+    name = FOR_REPLICAS + "-".join(sorted(nodes))
+    return name if len(name) <= LONGEST else FOR_REPLICAS + hashlib.sha256(name.encode()).hexdigest()[:16]
 
 
 def _contradiction(sid: str, rule: HaRule, nodes: tuple[str, ...]) -> Contradiction:

@@ -1,0 +1,128 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Whether a guest that would survive the loss of its node still does after a change (docs/proxmox-ve.md §7.9).
+
+HA knows nothing of storages and replicas. So each node that it may choose has to have the guest's disks.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+
+from ..common.quantity import format_short_list, join_with_and, singular_or_plural
+from ..model.ha.ha_config import NODES
+from ..model.state import ClusterState
+from ..model.verdicts.protection import failover_nodes, recovery_choices
+from ..model.verdicts.replica import replicated_disks
+from .finding import Finding, Kind, Severity
+from .unjudged import unread_refusal
+
+FAILOVER_LOST = Kind("ha-failover-lost", Severity.BLOCK)
+
+
+def check_failover_kept(
+    before: ClusterState, after: ClusterState, replicas: Collection[str] | None = None, *, migrates: bool = False
+) -> Iterator[Finding]:
+    """Report a change after which HA can no longer recover a guest, or may choose a node that lacks its disks.
+
+    :param before, after: results of ``state_of_guest``.
+    :param replicas: the nodes that will have a replica; by default, those that have one or get their first copy.
+    :param migrates: whether the change is a migration. That only swaps the guest's node and a replica.
+    """
+    (guest,) = before.guests
+    if not _is_recovered_by_ha(before):
+        return
+    if replicas is None:
+        copied = copied_replicas(before)
+        staying = [job for job in after.replication_jobs if not job.removing]
+        replicas = {job.target for job in staying if job.target in copied or not job.disabled}
+    had = _nodes_with_disks(before, copied_replicas(before))
+    if had and not _nodes_with_disks(after, replicas):
+        yield _no_node_left(before, after, had)
+    elif unread := before.failed_read("storages") or before.failed_read("ha"):
+        yield unread_refusal(FAILOVER_LOST, f"HA can still recover {guest.label} afterwards", unread, guest.vmid)
+    elif not migrates:
+        yield from check_choices_kept(before, after, replicas)
+
+
+def check_choices_kept(before: ClusterState, after: ClusterState, replicas: Collection[str]) -> Iterator[Finding]:
+    """Report a change after which HA may choose a node without the guest's disks, although it could not before."""
+    (guest,) = before.guests
+    if not _is_recovered_by_ha(before) or not before.knows("ha"):
+        return
+    had = _nodes_with_disks(before, copied_replicas(before))
+    # A node in maintenance mode is no choice now, but it will be one again.
+    in_service = [name for name in recovery_choices(before, guest) if not _is_in_maintenance(before, name)]
+    if not in_service or not set(in_service).issubset(had):
+        return
+    holders = _nodes_with_disks(after, replicas)
+    choices = recovery_choices(after, after.guests[0])
+    known_gaps = set(recovery_choices(before, guest)).difference(had)
+    wrong = [name for name in choices if name not in holders and name not in known_gaps]
+    now = f"HA can recover {guest.label} on {format_short_list(in_service)} now, but afterwards"
+    if wrong:
+        message = f"{now} it may choose {format_short_list(wrong)}, which {singular_or_plural(wrong, 'lacks', 'lack')}"
+        message += " its disks"
+        way = _ways_to_restrict(after, holders)
+    elif holders and not set(choices).intersection(holders):
+        message = f"{now} only on {format_short_list(holders)}, which it cannot use at the moment"
+        way = "run this again when such a node is online"
+    else:
+        return
+    yield _refusal(after, message, way, had, by_replica=[])
+
+
+def copied_replicas(state: ClusterState) -> set[str]:
+    """Return the nodes to which the one guest of a state has been copied. A job of unknown state may have a copy."""
+    return {job.target for job in state.replication_jobs if not job.removing and (job.last_sync or not job.seen)}
+
+
+def _is_recovered_by_ha(state: ClusterState) -> bool:
+    """The list of guests shows HA's state also to a user who may not read HA's settings."""
+    (guest,) = state.guests
+    resource = state.ha_resource(guest.sid)
+    wanted = guest.hastate if resource is None and not state.knows("ha") else resource and resource.state
+    return wanted not in (None, "disabled", "ignored")
+
+
+def _is_in_maintenance(state: ClusterState, node: str) -> bool:
+    return state.ha is not None and state.ha.node_state(node) == "maintenance"
+
+
+def _nodes_with_disks(state: ClusterState, replicas: Collection[str]) -> list[str]:
+    (guest,), (config,) = state.guests, state.guest_configs
+    return failover_nodes(state, guest.node, state.rules_of(guest.sid), config.disks, replicas)
+
+
+def _no_node_left(before: ClusterState, after: ClusterState, had: list[str]) -> Finding:
+    (guest,) = before.guests
+    by_replica = _nodes_with_disks(after, [node.name for node in after.nodes])
+    way = "keep its disks on shared storage, or remove it from HA"
+    if by_replica:
+        # Proxmox VE creates no job for a guest that has no disk on ZFS yet.
+        how = "" if replicated_disks(before, guest.vmid) else " (guest_layout moves and replicates it in one task)"
+        way = f"it needs shared storage, a replica on {' or '.join(by_replica[:3])}{how}, or no HA"
+    message = (
+        f"HA can recover {guest.label} on {format_short_list(had)} now, but afterwards no other node that it may use"
+        " has its disks"
+    )
+    return _refusal(after, message, way, had, by_replica=by_replica)
+
+
+def _ways_to_restrict(after: ClusterState, holders: list[str]) -> str:
+    (guest,) = after.guests
+    nodes = join_with_and([guest.node, *holders])
+    rule = next((rule for rule in after.rules_of(guest.sid) if rule.type == NODES and rule.active), None)
+    by_hand = f"first restrict it to {nodes} with a strict HA node affinity rule"
+    if rule is not None:
+        by_hand = f"first narrow the HA rule {rule.id} to {nodes}, and make it strict"
+    if not after.replication_jobs or (rule is not None and not rule.is_for_replicas):
+        return by_hand
+    return f"{by_hand}; or let guest_layout, or a policy with ha: create (replication_ha: create), write that rule"
+
+
+def _refusal(after: ClusterState, message: str, way: str, had: list[str], *, by_replica: list[str]) -> Finding:
+    (guest,) = after.guests
+    has_rule = any(rule.type == NODES and rule.active for rule in after.rules_of(guest.sid))
+    found = FAILOVER_LOST.found(message, way, guest=guest.vmid, nodes=had, by_replica=by_replica, has_rule=has_rule)
+    return found.unless_accepted()

@@ -1,0 +1,67 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Keeps ``apply`` from costing a guest its failover: a replica only goes when HA's rules no longer name its node."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import dataclass, field, replace
+from functools import partial
+
+from ...checks.finding import Finding
+from ...model.cluster.resources import Guest
+from ...model.ha.ha_config import NODES, HaRule
+from ...model.state import ClusterState
+from ...planning.replication.risks import ReplicaChange, lost_failovers, wrong_choices_by_rules
+from ..selector import Selector
+from ..snapshot.collect import SnapshotParts, collect_snapshot
+from .run import ApplyRun, ApplyStep
+
+
+@dataclass(slots=True)
+class HeldRemovals:
+    """The removals of replicas that HA needs with its present rules. They come after all steps that write rules."""
+
+    run: ApplyRun
+    _steps: dict[ApplyStep, tuple[ClusterState, ReplicaChange]] = field(default_factory=dict)
+
+    def hold(self, step: ApplyStep, state: ClusterState, change: ReplicaChange) -> None:
+        """:param state: the cluster with its present rules, and the guest's configuration."""
+        self._steps[step] = (state, change)
+
+    def release(self, rules: Collection[HaRule], writing: Mapping[ApplyStep, HaRule]) -> list[ApplyStep]:
+        """Return the steps. Each waits for its guest's new rule, or is impossible if HA would still need the replica.
+
+        :param rules: the HA rules after all steps.
+        :param writing: the possible steps that write HA rules, each with its rule.
+        """
+        for step, (state, change) in self._steps.items():
+            if refusal := _refusal(self.run, lost_failovers(state, [change], rules)):
+                step.why = step.why or refusal
+            else:
+                step.depend_on(other for other, rule in writing.items() if change.guest.sid in rule.sids)
+        return list(self._steps)
+
+
+def failover_refusal(run: ApplyRun, state: ClusterState, wanted: HaRule, others: Mapping[str, HaRule]) -> str:
+    """Return why a node affinity rule must not be written: HA could then choose a node without a guest's disks."""
+    if wanted.type != NODES:
+        return ""
+    guests = list(filter(None, map(state.guest_of, wanted.sids)))
+    rules = {**others, wanted.id: wanted}.values()
+    return _refusal(run, wrong_choices_by_rules(with_configs(run, state, guests), guests, rules))
+
+
+def with_configs(run: ApplyRun, state: ClusterState, guests: Iterable[Guest]) -> ClusterState:
+    """Return the state with the configurations of the HA-managed ones among these guests."""
+    managed = frozenset(guest.vmid for guest in guests if guest.managed)
+    if not managed:
+        return state
+    wanted = SnapshotParts(frozenset({"guest_configs"}), Selector(managed))
+    found = run.session.retry(partial(collect_snapshot, run.session, wanted))
+    return replace(state, guest_configs=found.guest_configs, unknown=(*state.unknown, *found.unknown))
+
+
+def _refusal(run: ApplyRun, findings: Iterable[Finding]) -> str:
+    unaccepted = (found for found in findings if found.id not in run.accept)
+    return next((f"{found.message} ({found.id}); {found.remedy}." for found in unaccepted), "")
