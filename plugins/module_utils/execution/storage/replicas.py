@@ -67,6 +67,10 @@ class NewReplicas:
     _awaited: dict[str, AwaitedRun] = field(default_factory=dict)
     _guests: dict[str, Guest] = field(default_factory=dict)
 
+    @property
+    def are_awaited(self) -> bool:
+        return bool(self._awaited)
+
     def request(self, guest: Guest, *, awaited: bool) -> None:
         """Have each enabled job of a guest run whose target is online."""
         online = self.session.retry(partial(_online_nodes, self.session))
@@ -93,7 +97,7 @@ class NewReplicas:
         :raises TaskFailed: a job has failed, or its replica lacks a disk.
         :raises TimedOut: a job has not ended in time.
         """
-        if not self._awaited:
+        if not self.are_awaited:
             return
         deadline = self.session.clock.monotonic() + timeout if timeout else None
         for id, replica in run_jobs(self.session, list(self._awaited), deadline, report, self._awaited).items():
