@@ -8,6 +8,7 @@ import pytest
 
 from tests.helpers.by_token import sh, succeeds, task
 from tests.helpers.client import Lab
+from tests.helpers.failover import runs_after_failure
 from tests.helpers.wire import scratch
 from tests.integration.predictions.protections import protections
 
@@ -95,7 +96,10 @@ def test_a_loss_needs_consent(case):
     assert protections(lab) == before
     succeeds(lab, module, accept=[finding], **options)
     lab.advance(1000)
-    assert before - protections(lab)
+    if finding == "ha-failover-lost":
+        assert runs_after_failure(lab_with(guest), 100, "pve2") and not runs_after_failure(lab, 100, "pve2")
+    else:
+        assert before - protections(lab)
 
 
 @pytest.mark.parametrize("case", NO_LOSSES)

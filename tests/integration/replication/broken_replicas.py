@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """A cluster with replicas, the events that break them, and an outside look at the disks."""
 
-from tests.helpers.by_token import sh, succeeds
+from tests.helpers.by_token import sh
 from tests.helpers.client import Lab
 from tests.helpers.recovery_case import bring_back, kill
 
@@ -65,7 +65,8 @@ def add_disk(lab):
 
 
 def move_disk(lab):
-    succeeds(lab, "move_disk", guest="100", disk="scsi0", storage="fast", delete=True)
+    """As the web interface does it, without a run of the jobs."""
+    lab.wait_task(lab.post("/nodes/pve1/qemu/100/move_disk", {"disk": "scsi0", "storage": "fast", "delete": 1}))
 
 
 def wipe(lab, vmid=100):

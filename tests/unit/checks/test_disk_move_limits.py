@@ -116,7 +116,7 @@ FAST = replace(POOL, id="fast", pool="fast", backing=frozenset({"fast"}))
 BESIDE = replace(POOL, id="beside", pool="tank/other", backing=frozenset({"tank/other"}))
 POOLS = [replace(TANK_STORAGE, id=place.id, where=place.pool, sparse=False) for place in (POOL, FAST, BESIDE, ALIAS)]
 JOBS = (job(),)
-COPIED_AGAIN = "warn disk-replica-lost"
+COPIED_AGAIN = "info disk-replica-lost"
 NO_ROOM = f"{COPIED_AGAIN}, block replica-space, warn space-headroom"
 
 
@@ -139,7 +139,7 @@ def replicated(target, free=500 * GIB, jobs=JOBS, **fields):
         (replicated(FAST, GIB, delete=True), NO_ROOM),
         (replicated(BESIDE, GIB), NO_ROOM),
         (replicated(BESIDE, GIB, delete=True), COPIED_AGAIN),
-        (replicated(ALIAS, GIB), COPIED_AGAIN),
+        (replicated(ALIAS, GIB), "warn disk-replica-lost"),
         (replicated(FAST, GIB, (job(removing="full"),)), ""),
         (
             replicated(

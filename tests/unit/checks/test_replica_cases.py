@@ -322,14 +322,14 @@ SOURCE = StoragePlace("tank", "zfspool", pool="tank/data")
     ("facts", "summary"),
     [
         (disk_move(THIN, state(ON_TANK, job(), GOING), delete=True), "block disk-leaves-replication"),
-        (disk_move(FAST, state(ON_TANK, job(), **TIGHT), delete=True, source=SOURCE), "warn disk-replica-lost"),
-        (disk_move(FAST, state(ON_TANK, job(), **TIGHT), source=SOURCE), "warn disk-replica-lost, warn replica-space"),
-        (disk_move(FAST, state(ON_TANK, job(), **TIGHT), delete=True), "warn disk-replica-lost, warn replica-space"),
+        (disk_move(FAST, state(ON_TANK, job(), **TIGHT), delete=True, source=SOURCE), "info disk-replica-lost"),
+        (disk_move(FAST, state(ON_TANK, job(), **TIGHT), source=SOURCE), "info disk-replica-lost, warn replica-space"),
+        (disk_move(FAST, state(ON_TANK, job(), **TIGHT), delete=True), "info disk-replica-lost, warn replica-space"),
         (
             disk_move(
                 NFS, state(VM_DISK, **managed(), **with_storage(replace(NFS, nodes=("pve1", "pve2")))), delete=True
             ),
-            "warn ha-storage-missing",
+            "block ha-failover-lost",
         ),
         (disk_move(TANK, state(VM_DISK, **managed()), delete=True), "block ha-failover-lost"),
         (

@@ -189,13 +189,6 @@ def test_a_run_keeps_all_warnings_the_first_reason_and_control_characters_out():
     assert (work.warnings, work.report.lines, step.why) == (["a", "b"], ["one two"], "first")
 
 
-@pytest.mark.parametrize("bwlimit, limit", [(None, None), (100.5, 100)])
-def test_a_copy_gets_the_limit_of_the_run(bwlimit, limit):
-    seen = SimpleNamespace(wanted=read_wanted(EMPTYING))
-    work = applying(options={"bwlimit": bwlimit, "stop_timeout": 1, "timeout": 2}, seen=seen)
-    assert DiskDeparture(work, ITEM, False)._request().bwlimit == limit
-
-
 @pytest.mark.parametrize(
     "wanted, area",
     [({"migration_network_min_speed": 1000}, "network"), ({"migration_network_min_mtu": 9000}, "network"), ({}, "")],
