@@ -26,7 +26,7 @@
 #   pve_notify_fields: its extra fields, such as ntfy's topic or Telegram's chat_id (dictionary)
 #   policy: migration options as in the module apply; each is also a variable (dictionary)
 #   accept: IDs of findings to accept
-#   step_timeout (1h): how long a step may take; 0 means no limit
+#   step_timeout: how long a step may take, by default 1h plus the time for the automatic bwlimit; 0 means no limit
 #   take_over (false): take the work over from another run at once
 #   record (cluster): where to record the work: cluster or file
 #   link_nodes (auto): nodes to ask for link speeds over SSH, if migration_network_min_speed is set
@@ -45,7 +45,7 @@
           auto: false
           report: []
           accept: []
-          step_timeout: 1h
+          step_timeout: ""
           take_over: false
           record: ""
           link_nodes: [auto]
@@ -79,7 +79,7 @@
             report: "{{ variables.given.report }}"
             policy: "{{ variables.given.policy }}"
             accept: "{{ variables.given.accept }}"
-            timeout: "{{ variables.given.step_timeout }}"
+            timeout: "{{ omit if variables.given.step_timeout == '' else variables.given.step_timeout }}"
             take_over: "{{ variables.given.take_over }}"
             record: "{{ variables.given.record or omit }}"
           register: applied

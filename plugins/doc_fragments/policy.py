@@ -48,7 +48,8 @@ options:
   bwlimit:
     description:
       - Limit of each migration in KiB/s, or such as V(100M); V(0) means no limit. Without special privileges, you can
-        only go below the limits of the datacenter and the storages.
+        only go below the limits of the datacenter and the storages. More than 2047 MiB/s is lowered to that.
+      - If it is unset, copies that would fill corosync's only link get an automatic limit.
       - The HA manager ignores it. M(pve.mobility.migrate) therefore refuses it for HA-managed guests.
     type: str
   link_mbit:

@@ -70,9 +70,10 @@ options:
     elements: str
     default: []
   timeout:
-    description: Maximum time for each step in seconds; V(0) means no limit.
+    description:
+      - Maximum time for each step in seconds; V(0) means no limit.
+      - The default is one hour, plus twice the time that migrations need under the automatic O(bwlimit).
     type: str
-    default: 1h
 seealso:
   - module: pve.mobility.drift_info
   - module: pve.mobility.export_info
@@ -165,7 +166,7 @@ SPEC = spec(
     report={"type": "list", "elements": "path", "default": []},
     allow={"type": "list", "elements": "str", "default": []},
     accept={"type": "list", "elements": "str", "default": []},
-    timeout={"type": "str", "default": "1h"},
+    timeout={"type": "str"},
     **WHOLE,
     **RECORD_OPTIONS,
 )

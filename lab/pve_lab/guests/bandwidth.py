@@ -13,6 +13,9 @@ if TYPE_CHECKING:
     from pve_lab.pve.cluster import Cluster
     from pve_lab.pve.users import Identity
 
+NEGATIVE_RATE = 100 * 2**20
+"""Bytes/s at a limit that has become negative. cstream 4.0.0 passed 50 to 170 MiB/s at 2086 MiB/s."""
+
 
 def limit(
     cluster: Cluster, operation: str, storages: Iterable[str | None], override: float | None, who: Identity
@@ -47,6 +50,14 @@ def limit(
     if override is None or not users.may(who, "/", "Sys.Modify"):
         apply(cluster.options().get("bwlimit"))
     return chosen
+
+
+def cstream_rate(limit: float | None) -> float | None:
+    """Bytes/s that ``cstream -t`` passes at a limit in bytes/s. It keeps that number in 32 bits, with a sign."""
+    if not limit:
+        return None
+    wrapped = int(limit) % 2**32
+    return wrapped or None if wrapped < 2**31 else NEGATIVE_RATE
 
 
 def kib(value: float) -> str:

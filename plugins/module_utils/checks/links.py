@@ -68,10 +68,14 @@ def ports_in_network(state: ClusterState, node: str, network: str | None) -> tup
     return places[0].ports if places else ()
 
 
-def known_link_mbit(state: ClusterState, thresholds: Thresholds) -> float:
-    """Return the speed that the user has given, or else the slowest that a node has told; 0 if it is unknown."""
-    told = [facts.network.link_mbit for facts in state.node_facts if facts.network.link_mbit]
-    return thresholds.link_mbit or min(told, default=0)
+def known_link_mbit(state: ClusterState, thresholds: Thresholds, ends: Iterable[str] = ()) -> float:
+    """Return the speed that the user has given, or else the slowest that a node has told; 0 if it is unknown.
+
+    :param ends: the only nodes that count. One that has not told its speed is taken to be as the slowest of all.
+    """
+    told = {facts.name: facts.network.link_mbit for facts in state.node_facts if facts.network.link_mbit}
+    slowest = min(told.values(), default=0)
+    return thresholds.link_mbit or min((told.get(node, slowest) for node in ends), default=slowest)
 
 
 def check_link_minimums(links: Iterable[Link], required: Thresholds) -> Iterator[Finding]:

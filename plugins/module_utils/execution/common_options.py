@@ -12,6 +12,7 @@ from ..checks.condition import LIVE_MOVES_KILL
 from ..common.errors import Invalid
 from ..common.spelling import suggest_name
 from ..model.cluster.unknown import Unknown
+from ..model.moves.bandwidth import working_limit
 from ..model.zfs.zfs_facts import parse_zfs_facts
 from ..planning.placement.capacity import OVERCOMMITS
 from ..planning.placement.options import Options, storage_map, thresholds
@@ -69,7 +70,7 @@ def parse_check_options(options: Mapping[str, Any], known: Iterable[str]) -> Opt
         with_local_disks=options.get("with_local_disks") is not False,
         storage_map=storage_map(options.get("target_storage")),
         isolated=bool(options.get("isolated")),
-        bwlimit=options.get("bwlimit") or 0.0,
+        bwlimit=working_limit(options.get("bwlimit")) or 0.0,
         may_limit=options.get("bwlimit") is None,
     )
 

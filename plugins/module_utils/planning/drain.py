@@ -111,11 +111,18 @@ def _plan_and_judge(state: ClusterState, node: str, policy: Policy) -> JudgedPla
     options = policy.judge
     source = find_node(state, node)
     cluster_findings = _judge_source_and_targets(state, node, policy)
-    rates = Rates.of(state, options.thresholds)
+    rates = Rates.of(state, options.thresholds, is_limited=bool(options.safe_rates))
 
     placing = _place_guests(state, node, policy)
     budgets = budgets_of(state.guests, policy.max_down)
-    timed = schedule_moves(placing.placed.values(), rates, policy.limits, budgets=budgets, homes=Homes(options.homes))
+    timed = schedule_moves(
+        placing.placed.values(),
+        rates,
+        policy.limits,
+        budgets=budgets,
+        homes=Homes(options.homes),
+        safe_rates=options.safe_rates,
+    )
     if not timed.moves:
         # Nothing is sent.
         cluster_findings = [item for item in cluster_findings if not item.id.startswith("network-")]

@@ -18,6 +18,7 @@ from .drain import judge_drain, target_warnings
 from .failover.node_failure import NodeFailure, NodeFailures
 from .placement.affinity import Affinity
 from .placement.estimate import Estimate, Rates, estimate_move, total
+from .placement.flooding import with_planned_limit
 from .placement.moves import MoveBuilder, judge_cluster_scope
 from .placement.options import Options
 from .placement.plan import Plan
@@ -98,7 +99,7 @@ def check_drain(
     """
     judged = judge_drain(state, node, Policy(options, to=to))
     plan = judged.plan
-    rates = Rates.of(state, options.thresholds)
+    rates = Rates.of(state, options.thresholds, is_limited=bool(plan.safe_rates))
     targets = {move.guest: move for move in plan.moves}
     proposals = []
     for guest in filter(None, map(state.guest, sorted({*targets, *(stay.guest for stay in plan.stays)}))):
@@ -106,7 +107,9 @@ def check_drain(
         if move is None:
             proposals.append(TargetProposal(guest, None))
         else:
-            estimate = replace(estimate_move(judged.facts[guest.vmid], rates), seconds=move.seconds)
+            estimate = replace(
+                estimate_move(with_planned_limit(judged.facts[guest.vmid], move), rates), seconds=move.seconds
+            )
             proposals.append(TargetProposal(guest, move.target, estimate))
     return PreflightVerdict(
         title=f"Draining {node}: {format_count(len(state.guests_on(node)), 'guest')}",

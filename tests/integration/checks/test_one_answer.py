@@ -140,7 +140,7 @@ def test_all_know_the_link_and_preflight_reports_what_it_assumes():
     for blind in (action(lab, "preflight", facts=saved, **options), action(lab, "preflight", shells=False, **options)):
         assert blind["ok"] and "link_mbit" in blind["not_checked"][0]
     of_node = action(lab, "preflight", node="pve2")
-    assert "bwlimit of the task" in str(of_node["moves"]) and of_node["not_checked"] == []
+    assert "room for corosync" in str(of_node["moves"]) and of_node["not_checked"] == []
     assert all("corosync-flooded" in ids(result, "info") for result in all_three(lab, **options))
 
 

@@ -175,7 +175,9 @@ def test_the_options_of_migrate_become_a_request():
         Connection(("pve1",), "a@pve", token_name="t", token_secret="-"),
     )
     options = {"target": ["pve2"], "migration_network": "10.1.2.0/255.255.255.0"}
-    assert from_options(options, root) == MoveRequest("", ("pve2",), migration_network="10.1.2.0/24", stands_alone=True)
+    assert from_options(options, root) == MoveRequest(
+        "", ("pve2",), migration_network="10.1.2.0/24", stands_alone=True, has_default_timeout=True
+    )
     assert from_options({"target": ["pve2"]}, token).migration_network is None
     assert raised(from_options, options, token).kind == "unsupported"
     assert refusal(from_options, {"target": ["pve2"], "timeout": -1}, root) == "timeout must be at least 0."

@@ -69,7 +69,9 @@ def test_several_moves_have_the_longest_pause_and_the_first_limit():
 
 
 def test_without_history_an_encrypted_link_is_slower_than_its_port():
-    assert Rates.of(world(), Options().thresholds) == Rates(7e8, 1.25e9, False, 100, 4, 7e8)
+    assert Rates.of(world(), Options().thresholds) == Rates(
+        7e8, 1.25e9, False, 100, 4, 7e8, fastest=7e8, connection=7e8
+    )
 
 
 @pytest.mark.parametrize(("size", "needs_link"), [(50, False), (51, True)])

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING
 import simpy
 
 from pve_lab.errors import Die
+from pve_lab.guests.bandwidth import cstream_rate
 from pve_lab.guests.migrate.numbers import dd_line, zfs_size
 from pve_lab.guests.migrate.transport import Way
 from pve_lab.guests.migrate.worker import Interrupted, Lost, Steps
@@ -133,7 +134,7 @@ class Copy:
         receiver = receivers.start(
             cluster, self.steps.node, self.way.target, path, self.base, self._command("zfs", wanted)
         )
-        transfer = self.steps.carry(self.way.stream(), size, self.limit)
+        transfer = self.steps.carry(self.way.stream(), size, cstream_rate(self.limit))
         try:
             while not transfer.finished.triggered:
                 yield from self.steps.arrival(transfer, 1.0)
@@ -269,7 +270,7 @@ class Copy:
         if stream != "tar+size":
             self.say(self._allocated(new, volume, other))
         length = _stream_length(volume, stream)
-        transfer = self.steps.carry(self.way.stream(), length, self.limit)
+        transfer = self.steps.carry(self.way.stream(), length, cstream_rate(self.limit))
         block = 65536 if storages.definition(self.volid.partition(":")[0]).type in {"lvm", "lvmthin"} else 4096
         began = cluster.engine.env.now
         try:

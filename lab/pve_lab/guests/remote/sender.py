@@ -154,7 +154,9 @@ class Sender(Migration):
             size = zfs_size(volume.used)
             self.log(f"full send of {snapshot} estimated size is {size}", f"total estimated size is {size}")
         limit, seconds = self.limit(source), 0
-        transfer = self.carry(self.way.stream(), volume.used if zfs else volume.size, limit and limit * 1024)
+        transfer = self.carry(
+            self.way.stream(), volume.used if zfs else volume.size, bandwidth.cstream_rate(limit and limit * 1024)
+        )
         try:
             yield from self.arrival(transfer, 3.0)
             while not transfer.finished.triggered:

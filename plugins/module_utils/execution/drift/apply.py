@@ -21,6 +21,7 @@ from ...work.report import Report
 from ..common_options import parse_accept
 from ..guest.closing import close_run
 from ..move.policy import parse_move_policy, resolve_placement
+from ..move.request import DEFAULT_TIMEOUT_S
 from ..rights import read_rights, require_privileges
 from . import consent
 from .compare import cluster_row, compared_items, verdict, warnings_about
@@ -54,6 +55,8 @@ def run(
     allow = parse_allow(options["allow"])
     accept = parse_accept(options, [*move_kinds(), *disk_kinds()])
     options = {**options, "accept": sorted(accept.intersection(move_kinds()))}
+    if options.get("timeout") is None:
+        options = {**options, "timeout": DEFAULT_TIMEOUT_S, "has_default_timeout": True}
     policy = parse_move_policy(options)
     more = (rule for rule in policy.rules if rule not in wanted.placement)
     wanted = replace(wanted, placement=(*wanted.placement, *more))

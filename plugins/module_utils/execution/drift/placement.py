@@ -31,6 +31,8 @@ from ..drain import drain
 from ..drain.record import default_journal
 from ..drain.request import from_options
 from ..locate import read_resources
+from ..move.in_progress import find_move
+from ..move.limited_time import time_for_adopted
 from ..move.policy import WHOLE, resolve_placement
 from ..rights import read_rights, require_privileges
 from ..snapshot.collect import EVERYTHING, SnapshotParts
@@ -42,13 +44,20 @@ def await_moves(run: ApplyRun) -> bool:
     """Wait for the moves of an interrupted run, whose guests cannot be planned for. Return if there were any."""
     vmids = {vmid for rule in run.seen.placement for vmid in rule.guests}
 
+    def is_moving(guest: Guest) -> bool:
+        return guest.vmid in vmids and ((guest.lock == "migrate" and guest.running) or guest.hastate in MOVING)
+
     def no_guest_is_moving() -> bool:
-        guests = (guest for guest in read_resources(run.session).guests if guest.vmid in vmids)
-        return not any((guest.lock == "migrate" and guest.running) or guest.hastate in MOVING for guest in guests)
+        return not any(map(is_moving, read_resources(run.session).guests))
 
     if not vmids or no_guest_is_moving():
         return False
-    wait(no_guest_is_moving, run.session.clock, run.deadline, 5.0, "guests that are migrating")
+    clock, what = run.session.clock, "guests that are migrating"
+    if not wait(no_guest_is_moving, clock, run.deadline, 5.0, what) and run.options.get("has_default_timeout"):
+        guests = read_resources(run.session).guests
+        moves = (find_move(run.session, guest)[1] for guest in guests if is_moving(guest))
+        extra_s = max((time_for_adopted(run.session, moving, guests) for moving in moves if moving), default=0.0)
+        wait(no_guest_is_moving, clock, clock.monotonic() + extra_s, 5.0, what)
     return True
 
 
@@ -227,7 +236,7 @@ def _move(run: ApplyRun, reviewed: Plan) -> dict[str, Any]:
     plan = _replan_reviewed_moves(run, reviewed)
     if not plan.moves:
         return {}
-    options = {name: run.options.get(name) for name in (*WHOLE, "accept", "timeout")}
+    options = {name: run.options.get(name) for name in (*WHOLE, "accept", "timeout", "has_default_timeout")}
     request = from_options(options | {"step": 1})
     journal = default_journal(run.session, request).with_name("apply-moves.jsonl")
     # The lease is this run's, and the plan of an interrupted one is out of date.

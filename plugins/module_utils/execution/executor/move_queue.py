@@ -12,11 +12,14 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from ...checks.corosync_link import SafeRates
 from ...common.grouped import group_by_key
 from ...model.moves.move import Mode
 from ...planning.placement.plan import ParallelLimits
 from ...planning.placement.progress import DrainMove
+from ...planning.placement.shares import Link, links_of
 from ..move.follow import MoveFollower
+from .link_shares import LinkShares
 from .partner_groups import PartnerGroups
 from .second_attempts import SecondAttempts
 from .state import RunState
@@ -93,6 +96,7 @@ class MoveQueue:
     """Chooses which waiting move starts next.
 
     :ivar joins_maintenance: whether maintenance mode starts beside the HA moves, so that all are queued at once.
+    :ivar safe_rates: see :class:`LinkShares`.
     """
 
     state: RunState
@@ -102,6 +106,11 @@ class MoveQueue:
     order: tuple[int, ...] = ()
     joins_maintenance: Callable[[], bool] = bool
     second_attempts: SecondAttempts = field(default_factory=SecondAttempts)
+    safe_rates: SafeRates = field(default_factory=dict)
+    shares: LinkShares = field(init=False)
+
+    def __post_init__(self) -> None:
+        self.shares = LinkShares(self.state, self.safe_rates, self.second_attempts)
 
     def targets(self, entry: DrainMove) -> tuple[str, ...]:
         """Return the targets left for a move, best first.
@@ -131,16 +140,26 @@ class MoveQueue:
         if not waiting:
             return None
         places = self._slots_used_by(going.values())
+        awaited: set[Link] = set()
         for entry in waiting:
-            if free := self._free_targets(entry, len(self.partner_groups.partners(entry)), places, going):
-                return entry, free
+            free = self._free_targets(entry, len(self.partner_groups.partners(entry)), places, going)
+            if not free:
+                continue
+            if awaited.intersection(links_of(entry.move.source, free[0])) and self.shares.needed(entry, free[0]):
+                # It would take the part that an earlier move waits for.
+                continue
+            if full := self.shares.full_links(entry, free[0], going):
+                awaited |= full
+                continue
+            return entry, tuple(name for name in free if not self.shares.full_links(entry, name, going))
         return None
 
     def _waiting_in_order(self, going: Mapping[int, MoveFollower]) -> list[DrainMove]:
         """Return the waiting moves, sorted by the order that the user has given, then by the plan.
 
         Moves to replicas copy little, and the HA manager takes its time. Where little is left to copy, others come
-        before them, so that the link is not idle. A partner that is overdue comes first: it may still be migrating.
+        before them, so that the link is not idle, unless the plan has divided the links for its own order.
+        A partner that is overdue comes first: it may still be migrating.
         """
         rank = {vmid: number for number, vmid in enumerate(self.order)}
         left = Counter[str]()
@@ -148,7 +167,7 @@ class MoveQueue:
             if follower.moving.task is not None and not follower.landed:
                 move = self.state.entries[number].move
                 left[move.source] += max(0, move.bytes - follower.progress.carried)
-        enough = BUSY * self.state.plan.rate if self.state.plan is not None else 0.0
+        enough = BUSY * self.state.plan.rate if self.state.plan is not None and not self.safe_rates else 0.0
 
         def place(entry: DrainMove) -> tuple[bool, int, bool]:
             move = entry.move

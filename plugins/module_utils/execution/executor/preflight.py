@@ -20,7 +20,9 @@ from ...model.cluster.resources import Guest, Resources
 from ...model.moves.move import Mode, MoveFacts
 from ...model.moves.predicted_precondition import predict_precondition
 from ...model.state import ClusterState
-from ...planning.placement.estimate import Rates, estimate_move, total
+from ...planning.placement.cost import expected_estimate
+from ...planning.placement.estimate import total
+from ...planning.placement.flooding import with_planned_limit
 from ...planning.placement.moves import MoveBuilder, find_guest, find_mode, find_node
 from ...planning.placement.options import Options
 from ...planning.placement.partners import find_partners
@@ -73,7 +75,6 @@ def check_moves(
     selection = SelectedMoves(
         state, list(pending.values()), request, policy=policy, has_one_guest=len(guests) == 1, partners=partners
     )
-    rates = Rates.of(state, options.thresholds)
     findings, proposals = selection.findings(), []
     for move, own_request, around in selection.in_turn(Resources(nodes=state.nodes, guests=state.guests)):
         facts, found = _judge_guest(selection, pending[move.guest], own_request, around, session)
@@ -83,7 +84,7 @@ def check_moves(
             if not options.blocking(found):
                 selection.arriving[member.guest.vmid] = facts.target.name
             target = selection.arriving.get(member.guest.vmid)
-            proposals.append(TargetProposal(member.guest, target, estimate_move(member, rates)))
+            proposals.append(TargetProposal(member.guest, target, expected_estimate(with_planned_limit(member, move))))
     estimate = proposals[0].estimate
     if len(proposals) > 1:
         estimate = total((item.estimate for item in proposals), selection.plan.steps[0].seconds)

@@ -55,7 +55,7 @@ class SelectedMoves:
         """Return the findings about the plan as a whole. A single move has those about its copy among its own."""
         if self.has_one_guest:
             return ignored_limit_findings(self.plan.moves, self.state, self.policy)
-        limited = [limit_finding(self.plan.bwlimit)] if self.plan.bwlimit else []
+        limited = [limit_finding(self.plan.bwlimit, self.plan.bwlimit_alone)] if self.plan.bwlimit else []
         return [*limited, *plan_findings(self.plan, self.plan.moves, self.state, self.policy)]
 
     def in_turn(self, seen: Resources) -> Iterator[tuple[Move, MoveRequest, MoveContext]]:

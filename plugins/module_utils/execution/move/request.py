@@ -11,12 +11,15 @@ from typing import Any
 
 from ...api.connection import Connection
 from ...api.errors import Invalid, Unsupported
+from ...checks.corosync_link import FLOODED
 from ...checks.judge import move_kinds
 from ...model.cluster.resources import Guest
 from ...model.guests.startup import STOP_TIMEOUT_S
 from ...planning.placement.options import storage_map
 from ..common_options import build_request, check_minimum, parse_accept, unique_names
 from ..guest.proofs import Proofs
+
+DEFAULT_TIMEOUT_S = 3600.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,6 +73,7 @@ class MoveRequest:
     :ivar conntrack_if_supported: whether to take the state of connections along where both nodes support that. This is
         what ``with_conntrack_state: true`` means for many guests.
     :ivar timeout: the time limit of the move in seconds; 0 for none.
+    :ivar has_default_timeout: whether the user has not set ``timeout``, so that our own limit extends it.
     :ivar max_pause: the longest allowed pause of a live move in seconds; 0 for no limit.
     :ivar trim: whether to trim the VMs whose disks a live move has filled on LVM-thin.
     :ivar same_pool: whether a storage that the target lacks is replaced by its ID for the same pool.
@@ -93,7 +97,8 @@ class MoveRequest:
     sync_max_age: int = 900
     preflight: str = "enforce"
     accept: frozenset[str] = frozenset()
-    timeout: float = 3600.0
+    timeout: float = DEFAULT_TIMEOUT_S
+    has_default_timeout: bool = False
     on_timeout: str = "leave"
     max_pause: float = 0.0
     trim: bool = False
@@ -113,6 +118,11 @@ class MoveRequest:
             if value != default and not switched_off:
                 found.append(restriction)
         return found
+
+    @property
+    def may_limit(self) -> bool:
+        """Whether the user has left the bandwidth limit to us."""
+        return self.bwlimit is None and FLOODED.id not in self.accept
 
     def may_restart(self, guest: Guest) -> bool:
         """Return whether the guest would be shut down for its move."""
@@ -186,6 +196,7 @@ def from_options(options: Mapping[str, Any], connection: Connection) -> MoveRequ
         guest="",
         targets=targets,
         stands_alone=True,
+        has_default_timeout=options.get("timeout") is None,
         storage_map=storage_map(options.get("target_storage")),
         accept=parse_accept(options, move_kinds()),
         proofs=Proofs.from_options(options),

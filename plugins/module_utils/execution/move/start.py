@@ -19,6 +19,7 @@ from ...checks.nodes import CORDONED, STOPPING
 from ...common.ignoring import ignoring
 from ...model.cluster.resources import Guest
 from ...model.guests.startup import HA_LIMIT_S, Startup, chosen_limit_s, parse_startup
+from ...model.moves.bandwidth import working_limit
 from ...model.moves.move import Mode
 from ...model.moves.storage_map import format_storage_map
 from ...work.engine import wait
@@ -134,7 +135,7 @@ def migrate_parameters(request: MoveRequest, moving: MoveHandle) -> dict[str, An
         params["with-conntrack-state"] = True
     if moving.ha:
         return params
-    params["bwlimit"] = request.bwlimit
+    params["bwlimit"] = working_limit(request.bwlimit)
     if moving.storage_map:
         params["target-storage" if container else "targetstorage"] = format_storage_map(moving.storage_map)
     if container:

@@ -31,7 +31,7 @@ from ...model.moves.move import Mode, MoveFacts
 from ...model.replication.jobs import ReplicationJob
 from ...model.state import ClusterState
 from ...model.verdicts.local_networks import Whereabouts
-from ...planning.placement.flooding import flooding_findings_of_move
+from ...planning.placement.flooding import limit_only_move
 from ...planning.placement.grade import TargetGrade, grade_by_findings, nodes_with_worse_copy
 from ...planning.placement.moves import check_storages, find_mode, judge_cluster_scope
 from ...planning.placement.options import Options
@@ -215,7 +215,8 @@ def judge_targets(
         if around.judges_cluster and request.preflight != "skip":
             findings += judge_cluster_scope(state, around.judge, {guest.node, name}, [guest])
             if around.is_only_move:
-                findings += flooding_findings_of_move(facts, around.judge)
+                facts, about_link = limit_only_move(facts, around.judge)
+                findings += about_link
         judged.append((facts, findings))
         if _is_as_planned(request, around.planned, facts, findings):
             # On another target, the guest might take the room that the plan has for others.

@@ -12,6 +12,7 @@ from ...api.errors import Conflict, MaybeSent, MobilityError, TimedOut
 from ...api.progress import Progress
 from ...api.tasks import TaskLog
 from ...api.upid import Upid
+from ...model.moves.bandwidth import working_limit
 from ...model.moves.remote import Departure, Transfer
 from ...work.owner import NotOwner
 from ...work.report import Row
@@ -138,7 +139,7 @@ class RemoteMover(StepRunner):
             # Both maps are required, even for a guest without disks or network.
             "target-storage": ",".join(map(":".join, departure.storages.items())) or "local:local",
             "target-bridge": ",".join(map(":".join, departure.bridges.items())) or "1",
-            "bwlimit": None if request.bwlimit is None else int(request.bwlimit),
+            "bwlimit": working_limit(request.bwlimit),
             **(running if guest.running else {}),
         }
         upid = yield from source.ask(source.write, source.session.post, f"{guest.path}/remote_migrate", params)

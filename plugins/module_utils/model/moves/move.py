@@ -71,6 +71,7 @@ class MoveFacts:
     :ivar as_partner: whether an HA rule takes the guest along with another one, so that the HA manager starts the move,
         by force.
     :ivar bwlimit: the requested bandwidth limit in KiB/s; 0 for no limit.
+    :ivar safe_limit: the limit in KiB/s that we set, to leave room for corosync; 0 for none.
     :ivar following: guests that are kept together with this one, and that the same work will bring to the target.
     :ivar eject: whether discs that the target lacks are taken out first.
     :ivar homeward: whether the target is the node from which the same work has taken the guest.
@@ -96,6 +97,7 @@ class MoveFacts:
     leaving: frozenset[int] = frozenset()
     as_partner: bool = False
     bwlimit: float = 0.0
+    safe_limit: int = 0
     placement: Placement = field(default_factory=Placement)
     following: frozenset[int] = frozenset()
     eject: bool = False

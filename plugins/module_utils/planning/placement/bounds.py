@@ -34,9 +34,9 @@ def seconds_at_least(least: Collection[Job], rates: Rates, limits: ParallelLimit
     if not least:
         return 0.0
     slots = min((limit for limit in (limits.source, limits.cluster) if limit), default=len(least))
-    managed = [item.alone(rates.unlimited) for item in least if item.ha]
-    alone = [item.alone(rates.unlimited) for item in least]
-    by_link = sum(item.bytes for item in least) / rates.link
+    managed = [item.alone(rates) for item in least if item.ha]
+    alone = [item.alone(rates) for item in least]
+    by_link = sum(item.bytes for item in least) / max(rates.link_of(item.source) for item in least)
     by_link += min(item.lead for item in least) + min(item.tail for item in least)
     by_slots = sum(alone) / slots
     by_manager = sum(managed) / min(slots, rates.workers)

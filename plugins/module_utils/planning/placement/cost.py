@@ -54,11 +54,16 @@ def cost_of_migration(facts: MoveFacts, estimate: Estimate) -> Cost:
     )
 
 
+def expected_estimate(facts: MoveFacts) -> Estimate:
+    """Return the estimate of a migration at the rates of its cluster."""
+    return estimate_move(facts, Rates.of(facts.state, facts.thresholds, is_limited=bool(facts.safe_limit)))
+
+
 def expected_cost(facts: MoveFacts) -> Cost:
     """Return the cost of a migration at the rates of its cluster; nothing if its guest was not read."""
     if facts.config is None:
         return Cost()
-    return cost_of_migration(facts, estimate_move(facts, Rates.of(facts.state, facts.thresholds)))
+    return cost_of_migration(facts, expected_estimate(facts))
 
 
 def cost_of_copy(size: int, while_off: int | None, limit: RateLimit) -> Cost:

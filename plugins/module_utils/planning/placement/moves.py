@@ -8,6 +8,7 @@ from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field
 from functools import cached_property
 
+from ...checks.corosync_link import limit_alone
 from ...checks.finding import Finding, Severity
 from ...checks.judge import HARMS, RISKS, judge_move, judge_scope
 from ...checks.lifelines import CONSENTS
@@ -111,6 +112,7 @@ class MoveBuilder:
             arriving=arriving,
             leaving=leaving,
             bwlimit=self.options.bwlimit,
+            safe_limit=limit_alone(self.options.safe_rates, guest.node, target.name),
             placement=self.options.placement,
             eject=eject,
             homeward=self.options.homes.get(guest.vmid) == target.name,

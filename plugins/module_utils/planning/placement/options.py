@@ -9,6 +9,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from ...checks.corosync_link import SafeRates
 from ...checks.finding import Finding, Severity
 from ...common.errors import Invalid
 from ...model.cluster.thresholds import Thresholds
@@ -30,6 +31,7 @@ class Options:
     :ivar isolated: whether nobody else can listen to the migration network.
     :ivar bwlimit: KiB/s of each move, for estimates; 0 for no limit.
     :ivar may_limit: whether the user has not set ``bwlimit``, so that the plan chooses one where corosync needs it.
+    :ivar safe_rates: the rates that the plan has to keep; empty unless it has turned out to need that limit.
     :ivar homes: the node from which the work has taken each guest, by VMID.
     :ivar changes: what the work has changed about those guests, by VMID.
     :ivar live_options: the names of the user's options for live migrations that only a request can obey.
@@ -43,6 +45,7 @@ class Options:
     isolated: bool = False
     bwlimit: float = 0.0
     may_limit: bool = False
+    safe_rates: SafeRates = field(default_factory=dict)
     placement: Placement = field(default_factory=Placement)
     port_speeds: Mapping[str, Mapping[str, int | None]] = field(default_factory=dict)
     old_code: Mapping[str, OldCode] = field(default_factory=dict)

@@ -24,7 +24,7 @@ from ...model.moves.move import Mode
 from ...model.software.installation import Software
 from ...model.state import ClusterState
 
-VERSION = 8
+VERSION = 9
 """The version of the format. It grows with each change of the fields.
 
 Earlier versions lack only fields that have defaults; see also ``compat/plans.py``.
@@ -103,6 +103,7 @@ class Move:
     :ivar killed_after: the seconds after which HA kills the guest if it has not shut down; 0 if HA does not.
     :ivar boot: the seconds after its start for which a guest counts as down, unless it is seen to serve.
     :ivar steered: whether the guest's failback is turned off for the move, so that it needs no maintenance mode.
+    :ivar share: the KiB/s that it holds of ``Plan.safe_rates``. That is its limit, unless HA carries it out.
     :ivar reason: why this target was chosen. It is for the trace, and is not saved.
     """
 
@@ -142,6 +143,7 @@ class Move:
     killed_after: int = 0
     boot: float = 0.0
     steered: bool = False
+    share: int = 0
     reason: str = field(default="", compare=False, metadata=UNSAVED)
 
     @property
@@ -362,8 +364,9 @@ class Plan:
     :ivar software: what a rolling upgrade installs; None if nothing, or if no node was asked.
     :ivar problems: why the plan must not be carried out; empty when it can be.
     :ivar relaxable: HA rules that hold guests, and that ``relax_ha_rules`` would disable.
-    :ivar bwlimit: KiB/s of each requested migration, so that together they leave room for corosync; 0 for no limit.
-    :ivar bwlimit_alone: the same for a migration that has the links of its nodes to itself.
+    :ivar bwlimit: the lowest limit in KiB/s with which a migration leaves room for corosync; 0 for no limit.
+    :ivar bwlimit_alone: the highest such limit.
+    :ivar safe_rates: the KiB/s that migrations may take together of each node's link; empty for no limit.
     """
 
     kind: str
@@ -394,6 +397,7 @@ class Plan:
     relaxable: tuple[str, ...] = ()
     bwlimit: int = 0
     bwlimit_alone: int = 0
+    safe_rates: Mapping[str, int] = field(default_factory=dict)
 
     @property
     def ok(self) -> bool:

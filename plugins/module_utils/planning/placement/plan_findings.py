@@ -4,17 +4,16 @@
 
 from __future__ import annotations
 
-import math
 from collections.abc import Collection
 
 from ...checks.cluster import paused_balancer_findings
 from ...checks.finding import Finding
 from ...model.state import ClusterState
-from .flooding import flooding_findings
+from .flooding import describe_rates, flooding_findings
 from .ha_limits import ignored_limit_findings
 from .plan import Move, Plan, StepKind
 from .policy import Policy
-from .rate_limit import RateLimit, lowest_limit
+from .rate_limit import lowest_limit
 
 
 def plan_findings(plan: Plan, moves: Collection[Move], state: ClusterState, policy: Policy) -> list[Finding]:
@@ -35,5 +34,5 @@ def limit_of_plan(plan: Plan, state: ClusterState, policy: Policy) -> str:
     of_task = None if all(move.ha for move in plan.moves) else policy.judge.bwlimit or None
     limit = lowest_limit("migration", state.options, storages, of_task, state.limit_rights)
     if plan.bwlimit and plan.bwlimit * 1024 < limit.rate:
-        return RateLimit(plan.bwlimit * 1024, "that leaves room for corosync").behind(math.inf)
+        return f"{describe_rates(plan.bwlimit, plan.bwlimit_alone)} (bwlimit that leaves room for corosync)"
     return limit.behind(plan.rate)

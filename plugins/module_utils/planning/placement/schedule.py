@@ -9,14 +9,21 @@ and what it waits for let it.
 from __future__ import annotations
 
 import math
-from collections import Counter, deque
+from collections import Counter, defaultdict, deque
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from itertools import islice
+from typing import NamedTuple
 
+from ...checks.corosync_link import SafeRates
+from ...common.grouped import group_by_key
 from .estimate import Rates
 from .plan import ParallelLimits
+from .shares import MOST_SHARING, Demand, Link, LinkLoad, choose_share, in_whole_mib, links_of
 
 _MOMENT = 1e-6
+_WORTH_SHARING = 1.03
+"""How much longer the moves may take with fewer at a time, before they share their links."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,6 +39,7 @@ class Job:
     :ivar exclusive: whether no other move from its source or to its target runs at the same time.
     :ivar home: the home of the guests that are down for the move; empty if none is. Homes take turns.
     :ivar boot: the seconds for which its guest is still down after the move.
+    :ivar demand: what it asks of the safe rates of its links; None if it does not count against them.
     """
 
     id: int
@@ -48,10 +56,23 @@ class Job:
     exclusive: bool = False
     home: str = ""
     boot: float = 0.0
+    demand: Demand | None = None
 
-    def alone(self, rate: float) -> float:
+    @property
+    def links(self) -> tuple[Link, Link]:
+        return links_of(self.source, self.target)
+
+    def alone(self, rates: Rates) -> float:
         """Return the seconds that the move takes when nothing else is sent."""
-        return self.lead + self.tail + self.bytes / min(rate, self.limit)
+        return self.lead + self.tail + self.bytes / min(rates.between(self.source, self.target).unlimited, self.limit)
+
+
+class Slot(NamedTuple):
+    """When a move begins and ends, and the KiB/s that it holds of the safe rates meanwhile."""
+
+    start: float
+    end: float
+    share: int = 0
 
 
 @dataclass(slots=True)
@@ -65,23 +86,42 @@ class _Running:
     left: float
     phase: int = 0
     rate: float = 0.0
+    share: int = 0
 
 
-def schedule(jobs: Sequence[Job], rates: Rates, limits: ParallelLimits, start: float) -> dict[int, tuple[float, float]]:
+def schedule(
+    jobs: Sequence[Job], rates: Rates, limits: ParallelLimits, start: float, safe_rates: SafeRates | None = None
+) -> dict[int, Slot]:
     """Return when each move begins and ends, in seconds. Those that never can begin are left out.
+
+    As few copies share a safe rate as keep their link busy.
 
     :param jobs: the jobs, in the order in which they begin where nothing else decides.
     """
-    return _Schedule(rates, limits=limits, start=start).run(jobs)
+    may_share = sum(job.demand is not None and job.demand.may_share for job in jobs)
+    counts = range(1, MOST_SHARING + 1) if may_share else [MOST_SHARING]
+    tries = [_Schedule(rates, limits, start, safe_rates or {}, sharing).run(jobs) for sharing in counts]
+
+    # The copies of each speed are kept short too, because those to a slow node may take less time than expected.
+    of_speeds = group_by_key((job.demand.alone, job.id) for job in jobs if job.demand is not None)
+    for numbers in ([job.id for job in jobs], *of_speeds.values()):
+        ends = [max((slots[number].end for number in numbers if number in slots), default=start) for slots in tries]
+        enough = _WORTH_SHARING * (min(ends) - start)
+        tries = [slots for slots, end in zip(tries, ends, strict=True) if end - start <= enough]
+    return tries[0]
 
 
 class _Schedule:
     """An event-driven simulation of moves under the limits on parallel moves."""
 
-    def __init__(self, rates: Rates, limits: ParallelLimits, start: float) -> None:
+    def __init__(self, rates: Rates, limits: ParallelLimits, start: float, safe_rates: SafeRates, sharing: int) -> None:
+        """:param sharing: the most copies that share the safe rate of a link."""
         self.rates, self.limits, self.now = rates, limits, start
+        self.load, self.sharing = LinkLoad(safe_rates), sharing
+        self.waiting: defaultdict[Link, dict[int, Demand]] = defaultdict(dict)
+        self.waiting_kib: defaultdict[Link, float] = defaultdict(float)
         self.running: list[_Running] = []
-        self.slots: dict[int, tuple[float, float]] = {}
+        self.slots: dict[int, Slot] = {}
         self.started: set[int] = set()
         self.out = Counter[str]()
         self.into = Counter[str]()
@@ -89,10 +129,14 @@ class _Schedule:
         self.queues: dict[tuple[str, str, str], deque[tuple[int, Job]]] = {}
         self.down_until: dict[Job, float] = {}
 
-    def run(self, jobs: Sequence[Job]) -> dict[int, tuple[float, float]]:
+    def run(self, jobs: Sequence[Job]) -> dict[int, Slot]:
         """Simulate the jobs, and return the start and end time of each one that can start."""
         for rank, job in enumerate(jobs):
             self.queues.setdefault((job.source, job.target, job.home), deque()).append((rank, job))
+            if job.demand is not None and not job.ha:
+                for link in job.links:
+                    self.waiting[link][job.id] = job.demand
+                    self.waiting_kib[link] += job.demand.kib
         self._start_ready_jobs(self.queues)
         while self.running or self.down_until:
             touched = self._advance()
@@ -155,11 +199,45 @@ class _Schedule:
         sharing = (item.job for item in self.running if item.job.source == job.source or item.job.target == job.target)
         if any(job.exclusive or other.exclusive for other in sharing):
             return False
-        return all(sum(budget in item.job.budgets for item in self.running) < budget[1] for budget in job.budgets)
+        if any(sum(budget in item.job.budgets for item in self.running) >= budget[1] for budget in job.budgets):
+            return False
+        return job.demand is None or self._share_for(job, job.demand) > 0
+
+    def _holders(self, link: Link) -> list[_Running]:
+        """Return the moves in progress that hold a part of a link."""
+        return [item for item in self.running if item.share and link in item.job.links]
+
+    def _share_for(self, job: Job, demand: Demand) -> int:
+        """Return the KiB/s that a job gets if it starts now; 0 if it has to wait."""
+        free = self.load.free(*job.links)
+        if job.ha:
+            # HA takes what it wants, so its moves do not wait for each other.
+            is_beside_ours = any(not item.job.ha for link in job.links for item in self._holders(link))
+            return 0 if is_beside_ours and free < demand.useful else in_whole_mib(demand.useful)
+        link = min(job.links, key=lambda link: (self.load.free(link), -self.waiting_kib[link]))
+        holders = self._holders(link)
+        places = self.sharing - len(holders)
+        if places < 1:
+            return 0
+        others = (other for number, other in self.waiting[link].items() if number != job.id and other.may_share)
+        peers = list(islice(others, places - 1)) if demand.may_share else []
+        busy_s = math.inf
+        if holders:
+            left_kib = self.waiting_kib[link] + sum(item.left for item in holders) / 1024
+            longest_s = max(item.left / 1024 / item.share for item in holders)
+            busy_s = max(longest_s, left_kib / self.load.safe_rates.get(link.node, math.inf))
+        return choose_share(demand, free, peers, busy_s)
 
     def _start(self, job: Job) -> None:
         """Count the job as running from now on."""
-        self.running.append(_Running(job, start=self.now, until=self.now + job.lead, left=float(job.bytes)))
+        share = 0
+        if job.demand is not None:
+            share = self._share_for(job, job.demand)
+            self.load.hold(job.links, share)
+            for link in job.links:
+                if self.waiting[link].pop(job.id, None):
+                    self.waiting_kib[link] -= job.demand.kib
+        self.running.append(_Running(job, self.now, until=self.now + job.lead, left=float(job.bytes), share=share))
         self.started.add(job.id)
         if job.home:
             self.down_until[job] = math.inf
@@ -196,15 +274,19 @@ class _Schedule:
         out = Counter(item.job.source for item in copying)
         into = Counter(item.job.target for item in copying)
         for item in copying:
-            link, most = self.rates.link, min(self.rates.unlimited, item.job.limit)
-            item.rate = min(most, link / out[item.job.source], link / into[item.job.target])
+            source, target = item.job.source, item.job.target
+            most = min(self.rates.between(source, target).unlimited, item.job.limit)
+            if item.share and not item.job.ha:
+                most = min(most, item.share * 1024)
+            item.rate = min(most, self.rates.link_of(source) / out[source], self.rates.link_of(target) / into[target])
             item.until = self.now + max(0.0, item.left) / item.rate
 
     def _end(self, item: _Running) -> None:
         """Record the times of a finished job, and free its slots."""
         job = item.job
         self.running.remove(item)
-        self.slots[job.id] = (item.start, self.now)
+        self.slots[job.id] = Slot(item.start, self.now, item.share)
+        self.load.hold(job.links, -item.share)
         if job.home:
             self.down_until[job] = self.now + job.boot
         self.out[job.source] -= 1

@@ -59,8 +59,9 @@ def plan_spread(
                 movers.judge(facts), resources_for_move(facts), how=how, leader=leader, others=others, reason=reason
             )
         )
-    rates = Rates.of(state, policy.judge.thresholds)
-    timing = schedule_moves(placed, rates, policy.limits, budgets=budgets_of(state.guests, policy.max_down))
+    rates = Rates.of(state, policy.judge.thresholds, is_limited=bool(policy.judge.safe_rates))
+    budgets = budgets_of(state.guests, policy.max_down)
+    timing = schedule_moves(placed, rates, policy.limits, budgets=budgets, safe_rates=policy.judge.safe_rates)
     log_choices(timing.moves)
     step = Step(1, "", StepKind.HOME, moves=tuple(move.id for move in timing.moves), seconds=timing.end)
     return Plan("moves", "", steps=(step,), moves=timing.moves, limits=policy.limits, rate=rates.rate)

@@ -10,6 +10,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import chain
 
+from ...checks.corosync_link import SafeRates
 from ...checks.ha import PREFERRED
 from ...checks.pinned import as_reason, by_weight
 from ...checks.planned import plan_warnings
@@ -20,11 +21,12 @@ from ...model.moves.storage_map import is_same_pool
 from .budgets import DisruptionBudget
 from .cost import cost_of_migration
 from .downtime import power_times
-from .estimate import HA_OVERHEAD, Estimate, Rates, estimate_move, seen_shutdown_s
+from .estimate import HA_OVERHEAD, Estimate, Rates, configured_limit, estimate_move, seen_shutdown_s
 from .home import Homes
 from .placed import PlacedGuest
 from .plan import How, Move, ParallelLimits
-from .schedule import Job, schedule
+from .schedule import Job, Slot, schedule
+from .shares import LONG_S, Demand
 from .shutdowns import ha_limit_s, pending_keys
 
 _HA_LEAD = 2 / 3
@@ -113,7 +115,24 @@ def _needs_link(item: PlacedGuest, estimate: Estimate) -> bool:
     return item.how is How.REQUEST and cost_of_migration(item.judged.facts, estimate).needs_link
 
 
-def _departures_to_await(began: Sequence[PlacedGuest], slots: Mapping[int, tuple[float, float]]) -> dict[int, set[int]]:
+def _demand_of(facts: MoveFacts, estimate: Estimate, rates: Rates, lowest: int, *, is_alone: bool) -> Demand | None:
+    """Return what a move asks of the safe rates; None if it has no limit, or sends too little to count.
+
+    :param lowest: the lowest limit of the moves beside it. Such a copy leaves a part of a faster link free.
+    """
+    if not facts.safe_limit or not estimate.bytes:
+        return None
+    rates = rates.between(facts.guest.node, facts.target.name)
+    most = min(rates.link, rates.connection, configured_limit(facts).rate)
+    is_long = estimate.bytes >= LONG_S * min(rates.link, rates.connection)
+    if facts.managed and not is_long:
+        return None
+    useful = min(facts.safe_limit, most / 1024)
+    runs_alone = is_alone or facts.managed or (is_long and useful == facts.safe_limit == lowest)
+    return Demand(estimate.bytes / 1024, facts.safe_limit, useful, may_share=not runs_alone)
+
+
+def _departures_to_await(began: Sequence[PlacedGuest], slots: Mapping[int, Slot]) -> dict[int, set[int]]:
     """Return for each guest that goes to a crowded node the guest that has left it last by then, by VMID.
 
     If it came sooner than that, the node would get fuller than the plan shows.
@@ -125,9 +144,9 @@ def _departures_to_await(began: Sequence[PlacedGuest], slots: Mapping[int, tuple
         memory = facts.state.memory_of(facts.target)
         if memory.needed + sum(item.guest.memory_in_use for item in arrivals) < _CROWDED * memory.total:
             continue
-        ends = sorted((slots[vmid][1], vmid) for vmid in leaving[target])
+        ends = sorted((slots[vmid].end, vmid) for vmid in leaving[target])
         for item in arrivals:
-            if count := bisect(ends, (slots[item.guest.vmid][0], math.inf)):
+            if count := bisect(ends, (slots[item.guest.vmid].start, math.inf)):
                 found[item.guest.vmid] = {ends[count - 1][1]}
     return found
 
@@ -152,6 +171,7 @@ def schedule_moves(
     budgets: Sequence[DisruptionBudget] = (),
     *,
     homes: Homes | None = None,
+    safe_rates: SafeRates | None = None,
 ) -> TimedMoves:
     """Estimate, order and schedule the moves of placed guests.
 
@@ -165,6 +185,7 @@ def schedule_moves(
     restarting = [item for item in items if item.judged.facts.mode is Mode.RESTART]
     boots = {item.guest.vmid: power_times(item.judged.facts.state, item.guest).boot_wait_s for item in restarting}
     down = _homes_that_go_down(items, homes or Homes())
+    lowest = min(filter(None, (item.judged.facts.safe_limit for item in items)), default=0)
     jobs = [
         replace(
             job_of(item.judged.facts, estimates[item.guest.vmid], rates),
@@ -174,12 +195,15 @@ def schedule_moves(
             home=down.get(item.leader or item.guest.vmid, ""),
             boot=boots.get(item.guest.vmid, 0.0),
             exclusive=item.guest.vmid in alone,
+            demand=_demand_of(
+                item.judged.facts, estimates[item.guest.vmid], rates, lowest, is_alone=item.guest.vmid in alone
+            ),
         )
         for item in ordered
     ]
-    slots = schedule(jobs, rates, limits, start)
+    slots = schedule(jobs, rates, limits, start, safe_rates)
     began = [item for item in ordered if item.guest.vmid in slots]
-    began.sort(key=lambda item: slots[item.guest.vmid][0])
+    began.sort(key=lambda item: slots[item.guest.vmid].start)
     ids = {item.guest.vmid: number for number, item in enumerate(began, first)}
     explained: set[str] = set()
     departed = _departures_to_await(began, slots)
@@ -194,7 +218,8 @@ def schedule_moves(
             warnings.pop(PREFERRED.id, None)
         texts = {found.id: found.with_remedy for found in plan_warnings(warnings.values()) if found.id not in explained}
         explained.update(texts)
-        begins, ends = (round(moment, 3) for moment in slots[guest.vmid])
+        slot = slots[guest.vmid]
+        begins, ends = round(slot.start, 3), round(slot.end, 3)
         storage_map = facts.changed_storages
         storage = facts.state.storage
         outage = round(ends - begins, 3) if facts.mode is Mode.RESTART else 0.0
@@ -231,6 +256,7 @@ def schedule_moves(
             downtime=outage + times.beyond_move_s if times else 0.0,
             assumed=times.assumed if times else (),
             alone=guest.vmid in alone,
+            share=slot.share,
             pending=pending_keys(item.judged.findings),
             killed_after=ha_limit_s(item.judged.findings),
             boot=boots.get(guest.vmid, 0.0),
@@ -239,7 +265,7 @@ def schedule_moves(
 
     return TimedMoves(
         tuple(move(item) for item in began),
-        end=round(max((end for _start, end in slots.values()), default=start), 3),
+        end=round(max((slot.end for slot in slots.values()), default=start), 3),
         blind_bytes=sum(
             estimates[item.guest.vmid].bytes + _bytes_saved_by_replicas(item.judged.facts) for item in began
         ),

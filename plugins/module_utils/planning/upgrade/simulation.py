@@ -87,7 +87,7 @@ class UpgradeSimulation:
 
     def __post_init__(self) -> None:
         self.affinity = Affinity.of(self.state, self.policy.judge)
-        self.rates = Rates.of(self.state, self.policy.judge.thresholds)
+        self.rates = Rates.of(self.state, self.policy.judge.thresholds, is_limited=bool(self.policy.judge.safe_rates))
         self.changes = tuple(self.policy.judge.changes.values())
 
     def run(self, order: tuple[str, ...], installs: tuple[str, ...]) -> None:
@@ -373,6 +373,7 @@ class UpgradeSimulation:
             self.time,
             budgets,
             homes=Homes(self.homes, emptied),
+            safe_rates=self.policy.judge.safe_rates,
         )
         if self.policy.upgrading:
             # The next step may take guests of another home down.
