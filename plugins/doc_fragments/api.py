@@ -86,4 +86,5 @@ notes:
 requirements:
   - proxmoxer >= 2.2
   - requests
+  - charset-normalizer, to read files and for upgrades
 """

@@ -71,5 +71,9 @@ class Bug(MobilityError):
     is_refusal = False
 
 
+class MissingPackage(MobilityError):
+    """A Python package is not installed. It is no :class:`Invalid`, which callers take for a damaged file."""
+
+
 class Invalid(MobilityError):
     """The input is wrong, whatever the cluster looks like."""

@@ -4,11 +4,12 @@
 
 from __future__ import annotations
 
+import sys
 from unittest import mock
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.common.errors import Invalid
+from ansible_collections.pve.mobility.plugins.module_utils.common.errors import Invalid, MissingPackage
 from ansible_collections.pve.mobility.plugins.module_utils.inputs.files import read_json, read_text, replace_file
 
 TEXT = '{"name": "Büro"}\r\n'
@@ -17,7 +18,8 @@ TEXT = '{"name": "Büro"}\r\n'
 @pytest.mark.parametrize(
     "content",
     [
-        *(TEXT.encode(name) for name in ("utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "utf-32", "cp1252")),
+        *(TEXT.encode(name) for name in ("utf-8", "utf-8-sig", "utf-16", "utf-32", "cp1252")),
+        f"\ufeff{TEXT}".encode("utf-16-be"),
         f"localhost | SUCCESS => {TEXT}".encode(),
         f"[WARNING]: No inventory was parsed\n\x1b[0;32mlocalhost | CHANGED => {TEXT}\x1b[0m".encode(),
     ],
@@ -32,6 +34,7 @@ WRONG = {
     "cut off": b'{"name": [1,',
     "line 2, column 1": b'{"a": 1,\nname: "a long name"}',
     "not a text file": b"PK\x03\x04\0\0",
+    "save it as UTF-8": TEXT.encode("utf-16-le"),
     "limit of 50 levels": b"[" * 51 + b"]" * 51,
     "nested deeper": b"[" * 100_000,
     "NaN in place of a number": b'{"cpu": NaN}',
@@ -46,12 +49,34 @@ def test_an_error_names_the_file_and_the_cause(tmp_path, cause):
         read_json(tmp_path / "a.json", "plan")
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-le", "cp1252"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "cp1252"])
 @pytest.mark.parametrize("note", ["Büro", "Größe geprüft", "São Paulo", "€ 5", "“old”"])
 def test_text_stays_as_it_was_typed(tmp_path, encoding, note):
     text = f"name;memory;note\r\nweb01;4096;{note}\r\ndb01;8192;\r\n"
     (tmp_path / "a.csv").write_bytes(text.encode(encoding))
     assert read_text(tmp_path / "a.csv", "table") == text
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-32"])
+@pytest.mark.parametrize(
+    "text", ["# ✓ ok\n", "vm\r\n✅ geprüft\r\n", "✅ Facturación", "→", "é", "±½ °C ™", "日本", "a: 1"]
+)
+def test_a_short_file_with_symbols_is_read_as_it_was_saved(tmp_path, encoding, text):
+    (tmp_path / "a").write_bytes(text.encode(encoding))
+    assert read_text(tmp_path / "a", "table") == text
+
+
+@pytest.mark.parametrize("text", ["é", "# € ok\n", "±½ °C ™", "„Büro“ – groß", "año; ¿qué?"])
+def test_a_short_file_that_is_not_utf_8_is_windows_1252(tmp_path, text):
+    (tmp_path / "a").write_bytes(text.encode("cp1252"))
+    assert read_text(tmp_path / "a", "table") == text
+
+
+def test_a_missing_library_is_not_taken_for_a_damaged_file(tmp_path):
+    (tmp_path / "a.json").write_text("{}")
+    with mock.patch.dict(sys.modules, charset_normalizer=None), pytest.raises(MissingPackage) as raised:
+        read_json(tmp_path / "a.json", "journal")
+    assert "pip install charset-normalizer" in raised.value.message and not isinstance(raised.value, Invalid)
 
 
 def test_a_replaced_file_keeps_its_permissions_and_its_links(tmp_path):

@@ -123,7 +123,7 @@ def test_a_property_string_reads_the_same_when_it_is_written_again(text):
 @seeded
 @given(
     st.lists(st.sampled_from(["web", "Büro", "São Paulo", "Сервер", "日本語", "pve1 → pve2", "€ 5", "😀"]), max_size=9),
-    st.sampled_from(["utf-8", "utf-8-sig", "utf-16", "utf-16-be"]),
+    st.sampled_from(["utf-8", "utf-8-sig", "utf-16", "utf-32"]),
 )
 def test_json_keeps_its_value_in_any_encoding(notes, encoding):
     value = {"version": 7, "guests": [{"vmid": 100, "name": "web", "description": note} for note in notes]}
