@@ -15,11 +15,8 @@ from .finding import Finding, Kind, Severity
 from .scope import Scope
 
 PER_NODE = Kind("storage-per-node", Severity.WARN)
-BY_THE_ROLE = (
-    "with the role zfs_storage: first list each ZFS dataset that is to keep its disks in zfs_storage_standard, because"
-    " the others are emptied, then set zfs_storage_move_disks: true"
-)
-"""How a dataset gets one ID. Checks do not know the user's standard, so they cannot name what it leaves out."""
+BY_THE_ROLE = "with the role zfs_storage: list that ID in zfs_storage_standard, and set zfs_storage_move_disks: true"
+"""How a dataset gets one ID."""
 
 
 def other_id_on(state: ClusterState, storage: Storage, node: str) -> str | None:

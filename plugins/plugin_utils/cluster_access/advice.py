@@ -27,6 +27,8 @@ _BY_TOKEN = (
 )
 _PLAIN_OF_PLAYBOOKS = ("auto", "disk", "guest", "guests", "node", "nodes", "pinned", "report", "storage", "target")
 _PLAIN = ("pve_api_host", "pve_api_user", "pve_hosts", "ansible_user", "ansible_become")
+_WHOLE_TOKEN = re.compile(r"![^\s=]+=")
+"""What shows that a user or a token ID was pasted with its secret."""
 _PLAIN_SSH = re.compile(r"(\s*(-C|-o\s*(Control|ServerAlive)\w+=\S+))*\s*")
 
 
@@ -100,6 +102,7 @@ def run_with(words: Sequence[str]) -> str:
     is_ours = all(playbook.startswith("pve.mobility.") for playbook in playbooks)
     # Any variable of the user's own playbook or inventory may hold a secret.
     may_show_secret = any(not is_ours or name not in _PLAIN_OF_PLAYBOOKS for name in typed)
+    may_show_secret |= any(map(_WHOLE_TOKEN.search, sys.argv))
     is_typed_command = Path(sys.argv[0]).name == "ansible-playbook" and "AWX_ISOLATED_DATA_DIR" not in os.environ
     if may_show_secret or not is_typed_command:
         return f"Add this to your command: {shlex.join(words)}"

@@ -33,6 +33,21 @@ def test_incomplete_credentials(options: dict[str, Any], words: str) -> None:
         from_options(options)
 
 
+@pytest.mark.parametrize(
+    "account",
+    [
+        {"api_token_id": "a@pve!t=SECRET"},
+        {"api_token_id": "PVEAPIToken=a@pve!t=SECRET", "api_token_secret": "other"},
+        {"api_user": "a@pve", "api_token_id": "t=SECRET", "api_token_secret": "other"},
+        {"api_user": "a@pve!t=SECRET"},
+    ],
+)
+def test_a_token_that_is_pasted_whole_is_refused_without_its_secret(account: dict[str, str]) -> None:
+    with pytest.raises(Invalid, match="contains the token's secret") as raised:
+        from_options({"api_host": ["a"], **account})
+    assert "SECRET" not in raised.value.message
+
+
 def test_an_api_host_has_the_time_to_say_that_another_node_is_silent() -> None:
     way = {"api_host": ["pve1"], "api_user": "a@pve", "api_password": "x"}
     recorded = 30.07

@@ -250,7 +250,7 @@ DEVICE = {101: {"scsi0": DISK, "hostpci0": "mapping=gpu"}}
 @pytest.mark.parametrize(
     "state, fate, target, loss, remedy",
     [
-        (COPIED, "starts", 2, 300, ""),
+        (COPIED, "starts", 2, 900, ""),
         (
             with_ha(world(vm(101, **HA)), services={"vm:7": Service("vm:7", "migrate", "pve3", "pve2")}),
             "starts",
@@ -269,11 +269,12 @@ DEVICE = {101: {"scsi0": DISK, "hostpci0": "mapping=gpu"}}
         (world(vm(101, **HA), **ONLY_THIRD), "cannot_start", 2, 0, f"{PROVIDE}, or {LIMIT_HA}"),
         (world(vm(101, **HA), replicas={101: 2}, configs=SKIPPED), "cannot_start", 3, None, COPY_DATA),
         (with_job(last_sync=0), "cannot_start", 2, None, f"{COPY_DATA}, or {LIMIT_HA}"),
-        (world(vm(101), replicas={101: 2}, configs=DEVICE), "cannot_start", 2, 300, PROVIDE),
+        (world(vm(101), replicas={101: 2}, configs=DEVICE), "cannot_start", 2, 900, PROVIDE),
         (UNSEEN, "unknown", 2, None, ""),
         (on_ceph(ceph(("vms", 2)), vm(101, **HA)), "cannot_start", 3, None, CEPH_REDUNDANCY),
         (world(vm(101), vm(102, 2, 63), vm(103, 3, 62)), "no_room", 3, 0, ""),
-        (world(vm(101), vm(102, 2, 63), replicas={101: 23}), "starts", 3, 300, ""),
+        (world(vm(101), vm(102, 2, 63), replicas={101: 23}), "starts", 3, 900, ""),
+        (with_job(schedule="6:00"), "starts", 2, 86400, ""),
         (world(vm(101), vm(102, 2), vm(103, 3), vm(104, 3), rules=[together(101, 102, 103, 104)]), "starts", 3, 0, ""),
     ],
 )

@@ -126,6 +126,12 @@ def test_a_name_without_its_prefix_is_refused_only_in_the_inventory(playbook, ne
     assert read(playbook, needed, inventory=inventory() | {name: value})["given"][name] == value
 
 
+def test_the_refusal_of_a_bare_nodes_says_how_to_keep_all_nodes():
+    assert "rolling_upgrade_nodes: []" in read("rolling_upgrade", "auto=true", inventory=inventory(nodes=["a"]))["msg"]
+    both = inventory(nodes=["a"], rolling_upgrade_nodes=[])
+    assert read("rolling_upgrade", "auto=true", inventory=both)["given"]["nodes"] == []
+
+
 def test_a_bare_option_of_the_policy_or_a_singular_in_the_inventory_is_refused_too():
     assert "drain_node_max_down" in read("evacuate_node", "node=pve1", inventory=inventory(max_down="a=1"))["msg"]
     assert "rolling_upgrade_nodes" in read("rolling_upgrade", inventory=inventory(node="pve1"))["msg"]

@@ -138,10 +138,12 @@ def test_guests_are_waited_for_until_they_are_ready(calls, timeout, result, seco
     assert calls[1] == "waiting_for a guest: It boots"
 
 
-@pytest.mark.parametrize(("uptime", "since", "seconds"), [(15, 0, 15), (16, 0, None), (16, -99, 16), (0, -99, None)])
-def test_only_a_boot_that_was_watched_is_saved(calls, uptime, since, seconds):
+@pytest.mark.parametrize(
+    ("uptime", "was_booting", "seconds"), [(15, False, 15), (16, False, None), (16, True, 16), (0, True, None)]
+)
+def test_only_a_boot_that_was_watched_is_saved(calls, uptime, was_booting, seconds):
     calls.watch(booted, "save_boot_time", read_uptime=uptime)
-    assert (booted.note_boot(Canned(), VM, since), calls[1:]) == (
+    assert (booted.note_boot(Canned(), VM, was_booting=was_booting), calls[1:]) == (
         seconds,
         [f"save_boot_time 104 {seconds}"] * bool(seconds),
     )
@@ -405,7 +407,7 @@ def test_a_boot_is_seen_by_a_proof_or_by_the_agent(
     watched, calls, guest, proof, agent, state, in_budget, result, warnings
 ):
     calls.watch(Proofs, require=in_steps())
-    calls.watch(span, Boot=SimpleNamespace(watch=in_steps(SimpleNamespace(state=state))))
+    calls.watch(span, Boot=SimpleNamespace(watch=in_steps(SimpleNamespace(state=state, was_booting=True))))
     watched.guest, watched.agent = guest, agent
     assert (
         finished(watched.cluster.session, watched.await_boot(Proofs(proof, timeout=20), in_budget=in_budget)),

@@ -44,6 +44,7 @@ class BootResult:
     :ivar proof: words for what was observed, such as ``the guest agent answers``.
     :ivar seconds: the seconds from the start until the proof.
     :ivar read: the bytes that the guest has read from its disks; None if unknown.
+    :ivar was_booting: whether the proof was seen to fail while the guest was within its time to boot.
     """
 
     state: str
@@ -51,6 +52,7 @@ class BootResult:
     problem: str | None = None
     seconds: int | None = None
     read: int | None = None
+    was_booting: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -83,6 +85,7 @@ class Boot:
         session = self.cluster.session
         provable = bool(self.proof) or self.agent or self.inside is not None
         limit = self.timeout if provable else STILL
+        was_booting = False
         while True:
             path, status = yield from self.cluster.ask(locate_with_status, session, self.path)
             if path != self.path and self.inside is None:
@@ -91,7 +94,8 @@ class Boot:
             if status.get("qmpstatus", status["status"]) != "running":
                 raise TaskFailed(f"It started, but did not run any more after {seconds} s.")
             if proof := (yield from self._prove()):
-                return BootResult(state="booted", proof=proof, seconds=seconds)
+                return BootResult(state="booted", proof=proof, seconds=seconds, was_booting=was_booting)
+            was_booting |= int(status.get("uptime") or 0) <= limit
             if seconds >= min(limit, STILL) and self._has_other_init():
                 return BootResult(
                     state="started", proof=f"still running after {seconds} s, without a known init system"

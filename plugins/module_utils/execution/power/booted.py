@@ -10,7 +10,6 @@ from ...api.session import Session
 from ...common.ignoring import ignoring
 from ...model.cluster.resources import Guest
 from ...work.boot_times import save_boot_time
-from ..guest.boot import POLL
 from ..rights import recent_rights
 
 _MAY_PING = ("VM.GuestAgent.Audit", "VM.GuestAgent.Unrestricted", "VM.Monitor")
@@ -27,11 +26,13 @@ def agent_answers(session: Session, guest: Guest) -> bool:
     return False
 
 
-def note_boot(session: Session, guest: Guest, watched_since: float) -> int | None:
-    """Save and return the seconds of a boot that has just ended; None if it may have ended before anybody looked."""
+def note_boot(session: Session, guest: Guest, *, was_booting: bool) -> int | None:
+    """Save and return the seconds of a boot that has just ended; None if it may have ended before anybody looked.
+
+    :param was_booting: whether a look at the guest has found it still booting.
+    """
     seconds = read_uptime(session, guest)
-    has_waited = session.clock.monotonic() - watched_since >= POLL
-    if not seconds or not (has_waited or seconds <= _JUST_STARTED_S):
+    if not seconds or not (was_booting or seconds <= _JUST_STARTED_S):
         return None
     save_boot_time(session, guest, seconds)
     return seconds

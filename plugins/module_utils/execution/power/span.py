@@ -125,15 +125,15 @@ class Span:
         :raises TaskFailed: the guest has not booted.
         """
         guest, session = self.guest, self.cluster.session
-        began = session.clock.monotonic()
         if proofs.of(guest) and proofs.is_possible(guest):
-            yield from proofs.require(self.cluster, guest)
-            return note_boot(session, guest, began)
+            was_booting = yield from proofs.require(self.cluster, guest)
+            return note_boot(session, guest, was_booting=was_booting)
         if not self.agent:
             return None
         boot = Boot(cluster=self.cluster, path=guest.path, timeout=proofs.timeout, agent=True)
-        if (yield from boot.watch(began)).state == "booted":
-            return note_boot(session, guest, began)
+        result = yield from boot.watch(session.clock.monotonic())
+        if result.state == "booted":
+            return note_boot(session, guest, was_booting=result.was_booting)
         message = (
             f"{guest.label} runs on {guest.node}, but may not have booted: its guest agent answered before, and does"
             f" not after {format_duration(proofs.timeout)}. Look at its console"

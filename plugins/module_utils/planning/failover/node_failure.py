@@ -29,6 +29,7 @@ from ...checks.node_failure import (
     no_quorum_finding,
     not_restarted_finding,
 )
+from ...checks.replication import longest_interval
 from ...common.grouped import group_by_key
 from ...model.cluster.resources import Guest
 from ...model.ha.ha_config import allowed_nodes
@@ -333,8 +334,9 @@ class NodeFailures:
         if copy is None:
             return f"{node} has no copy of its disks", True, None
         now, last = self._state.collected_at, copy.last_sync
-        # The copy can be newer than the snapshot, but what was written since is still lost.
-        loss = max(1, now - last) if now and last else None
+        # The copy can be newer than the snapshot, but what was written since is still lost. The node can fail at any
+        # time, also just before the next run.
+        loss = max(1, now - last, longest_interval(copy.replica.job, now)) if now and last else None
         return copy.problem or "", last == 0 or bool(copy.start.missing or copy.start.hindrances), loss
 
 

@@ -153,7 +153,8 @@ def _replay_move_start(replay: _Replay, move: Move, moment: float) -> None:
         return
     goes_back = replay.known.get(move.target, ()) < replay.known.get(move.source, ())
     if goes_back and OLDER_RELEASE not in replay.policy.judge.accept:
-        replay.broken.append(f"{move.label} would go from {move.source} to an older release on {move.target}.")
+        release = "an older release" if replay.known.get(move.target) else "a release that could not be read"
+        replay.broken.append(f"{move.label} would go from {move.source} to {release} on {move.target}.")
     if guest.vmid in replay.moving:
         replay.broken.append(f"{move.label} would be in two migrations at the same time.")
     replay.moving[guest.vmid] = move.target

@@ -12,7 +12,7 @@ OLDER_RELEASE = "older-release"
 
 
 def node_versions(state: ClusterState, releases_only: bool = False) -> dict[str, Version]:
-    """Return the version of every node.
+    """Return the version of every node. One that could not be read is empty, and so lower than all others.
 
     :param releases_only: whether only releases are compared, so that 9.2.4 and 9.2.11 count as the same.
     """
@@ -22,6 +22,10 @@ def node_versions(state: ClusterState, releases_only: bool = False) -> dict[str,
         known = parse_version(facts.version or facts.release) if facts is not None else ()
         found[node.name] = known[:2] if releases_only else known
     return found
+
+
+def describe_unread_release(node: str) -> str:
+    return f"the release of {node} could not be read"
 
 
 def nodes_without_return(state: ClusterState, node: str) -> frozenset[str]:

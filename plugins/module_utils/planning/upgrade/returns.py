@@ -22,6 +22,7 @@ from ..placement.plan import How
 from ..placement.policy import Pinned, Policy
 from ..placement.projection import after_moves
 from ..placement.targets import SPARE
+from ..placement.versions import describe_unread_release
 
 Group = tuple[Guest, ...]
 """Guests that go to one node together, or not at all."""
@@ -178,6 +179,8 @@ class ReturnOrder:
             return "guests that belong together were on different nodes before"
         if not (node := find_node(self.state, target)).online:
             return f"{target} is {node.status}"
+        if self.levels[guest.node] and not self.levels[target]:
+            return f"{describe_unread_release(target)}; run this again when it answers"
         if self.levels[target] < self.levels[guest.node]:
             return f"{target} runs an older release than {guest.node}; upgrade {target} first"
         if guest.vmid in self.affinity.places:
