@@ -94,6 +94,20 @@ outside_limit:
   type: dict
   sample: {pve1: pve1.example.org}
   version_added: 1.8.0
+excused:
+  description: The nodes of RV(outside) for whose state the role does not fail. C(GROUP[0]) in C(hosts) excuses none.
+  returned: with RV(outside)
+  type: list
+  elements: str
+  sample: [pve1]
+  version_added: 2.1.0
+excused_from_shared:
+  description: Those that C(--limit) leaves out, or whose batch is still to come.
+  returned: with RV(outside)
+  type: list
+  elements: str
+  sample: [pve1]
+  version_added: 2.1.0
 batch:
   description: The nodes that the role runs for, if RV(outside) is not empty.
   returned: with RV(outside)

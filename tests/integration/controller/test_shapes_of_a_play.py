@@ -88,14 +88,42 @@ def has_changed(role, lab, said, node):
     ],
 )
 def test_which_nodes_change(tmp_path, role, shape, expected):
-    of_play, of_role, words = SHAPES[shape]
+    changed, said = run_role(tmp_path, role, CLUSTER, SHAPES[shape])
+    assert changed == expected, said.text
+
+
+def run_role(tmp_path, role, cluster, shape):
+    """Return the outcome as TABLE has it, and what the play has printed."""
+    of_play, of_role, words = shape
     name = role.partition("/")[0]
     variables = {f"{name}_{option}": value for option, value in VARIABLES[role].items()}
     roles = [{"role": f"pve.mobility.{name}", **of_role}]
     play = {"hosts": "pve_nodes", "gather_facts": False, "vars": variables, "roles": roles} | of_play
-    with running_lab(CLUSTER, speed=60.0) as lab:
+    with running_lab(cluster, speed=60.0) as lab:
         site = Site(lab, tmp_path)
         environment = {"XDG_STATE_HOME": str(tmp_path)}
         said = site.run(site.write("play.yml", [play]), *words.split(), others=site.others, environment=environment)
         changed = "".join(node[-1] for node in NODES if has_changed(role, lab, said.text, node))
-    assert (changed or "-") + ("!" if said.code else "") == expected, said.text
+    return (changed or "-") + ("!" if said.code else ""), said
+
+
+NAS = {"type": "nfs", "server": "10.0.0.5", "export": "/old", "content": "images"}
+SHARED = CLUSTER | {"storages": {"old": NAS, "tank": NAS | {"export": "/new"}}}
+
+
+@pytest.mark.parametrize(
+    ("role", "cluster", "of_play", "words", "expected"),
+    [
+        ("zfs_storage", CLUSTER, {"hosts": "pve_nodes[0]"}, "", "1!"),
+        ("zfs_storage", CLUSTER, {"serial": 1}, "", "123"),
+        ("drain_storage", CLUSTER, {"hosts": "{{ groups.pve_nodes[0] }}"}, "", "1!"),
+        ("drain_storage", SHARED, {"hosts": "pve2"}, "", "2!"),
+        ("drain_storage", SHARED, {"serial": 1}, "", "123"),
+        ("drain_storage", SHARED, {}, "--limit pve1", "1"),
+    ],
+)
+def test_only_a_node_that_is_left_out_on_purpose_or_comes_later_is_excused(
+    tmp_path, role, cluster, of_play, words, expected
+):
+    changed, said = run_role(tmp_path, role, cluster, (of_play, {}, words))
+    assert changed == expected, said.text

@@ -69,7 +69,8 @@ class Inventory:
 class FoundVolume:
     """One volume on a storage, with its role and its users.
 
-    :ivar node: the node that has the volume; for shared storage, the node on which it was seen.
+    :ivar node: the node that has the volume; for shared storage, that of the guest which has it as a disk, or else
+        the node on which it was seen.
     :ivar guest: the guest that uses the volume, or else the guest that it belongs to by name.
     :ivar holders: snapshots and jobs that need it, other guests that use it, or nodes whose guests may use it.
     :ivar verdict: the verdict on whether the volume may be deleted; None for files, and for disks that a guest or a
@@ -199,7 +200,7 @@ def _classify_volume(
         return FoundDisk(
             what=VolumeRole.DISK if disk.volid == volume.volid else VolumeRole.OTHER_ID,
             volid=volume.volid,
-            node=node,
+            node=guest.node if inventory.shared else node,
             volume=volume,
             guest=guest,
             disk=disk,
