@@ -27,6 +27,8 @@ checks/disks.py:
   zfs set: reports/test_advice_data::test_a_volume_that_stays_thick_under_a_thin_storage_id
 checks/pause.py:
   qm set --migrate_downtime: move/test_convergence::test_a_longer_migrate_downtime_is_refused_until_it_is_lowered_as_advised
+checks/stale_pages.py:
+  ansible-playbook pve.mobility.migrate: guards/test_stale_pages::test_status_names_a_drop_that_nobody_has_made_and_its_command_makes_it
 checks/thin_pools.py:
   lvextend --poolmetadatasize: checks/test_thin_pools::test_full_metadata_is_refused_until_it_is_enlarged_as_advised
 execution/guest/full_pool.py:

@@ -6,6 +6,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from ..model.cluster.resources import Guest
 from ..model.moves.move import Mode, MoveFacts
 from ..model.state import ClusterState
 from ..model.zfs.page_cache import has_fix
@@ -50,6 +51,18 @@ def check_stale_pages(move: MoveFacts) -> Iterator[Finding]:
             severity=Severity.WARN,
             node=guest.node,
         )
+
+
+def owed_drop_finding(guest: Guest, node: str) -> Finding:
+    """Return the warning for a node that a container has left while no run with a shell followed it."""
+    return STALE_PAGES.found(
+        f"{guest.label} has left data in the cache of {node}, and could read it and write it back after a failover",
+        f"with SSH to {node} as root, run ansible-playbook pve.mobility.migrate -e guest={guest.vmid}"
+        f" -e target={guest.node}",
+        severity=Severity.WARN,
+        guest=guest.vmid,
+        node=node,
+    )
 
 
 def stale_pages_finding(label: str, node: str) -> Finding:

@@ -4,11 +4,13 @@
 
 import pytest
 
-from tests.helpers.by_token import fails, succeeds
+from tests.helpers.by_token import fails, succeeds, task
 from tests.helpers.client import Lab
 from tests.helpers.lab_host import LabHost
 from tests.helpers.wire import scratch
+from tests.integration.advice import typed_what_the_census_says, variables_of
 
+__all__ = ["typed_what_the_census_says"]
 pytestmark = pytest.mark.always
 RULE = {"type": "node-affinity", "resources": ["ct:200"], "nodes": ["pve1", "pve2"], "strict": True}
 
@@ -114,3 +116,39 @@ def test_a_return_that_leaves_a_container_away_fails():
     assert left["why"] in fails(lab, "drain", state="returned", **token) and "accept=zfs-stale-pages" in left["why"]
     succeeds(lab, "drain", state="returned", accept=["zfs-stale-pages"], **token)
     assert lab.cluster.guest(200).node == "pve1"
+
+
+@pytest.mark.parametrize("ha", [False, True])
+def test_follow_makes_the_drop_of_a_migration_in_the_background(ha):
+    lab = lab_with_container(ha=ha)
+    started = succeeds(lab, "migrate", guest="200", target="pve2", wait=False, features=["migrate"])
+    succeeds(lab, "follow", guests=[started["follow"]], features=["migrate"])
+    assert lab.cluster.guest(200).node == "pve2" and 200 not in lab.cluster.nodes["pve1"].cached
+    assert not succeeds(lab, "status_info")["left_behind"]
+
+
+def test_status_names_a_drop_that_nobody_has_made_and_its_command_makes_it():
+    lab = lab_with_container(ha=True)
+    succeeds(lab, "migrate", guest="200", target="pve2", wait=False)
+    lab.advance(600)
+    assert "cache of pve1" in str(succeeds(lab, "follow", guests=["200"], shells=False)["warnings"])
+    (owed,) = succeeds(lab, "status_info")["left_behind"]
+    assert 200 in lab.cluster.nodes["pve1"].cached
+    succeeds(lab, "migrate", **variables_of(owed["remedy"], "migrate"))
+    assert 200 not in lab.cluster.nodes["pve1"].cached and not succeeds(lab, "status_info")["left_behind"]
+
+
+@pytest.mark.parametrize("has_booted", [False, True])
+def test_a_node_that_has_forgotten_tasks_since_its_boot_may_have_stale_pages(has_booted):
+    lab = lab_with_container()
+    node = lab.cluster.nodes["pve2"]
+    for _number in range(400):
+        lab.cluster.tasks.fork_worker(node, "vncshell", "", "root@pam", lambda _task: (yield lab.engine.sleep(1)))
+    lab.advance(60)
+    if has_booted:
+        lab.cluster.power_off(node)
+        lab.advance(30)
+        lab.cluster.power_on(node, 45)
+        lab.advance(180)
+    result = task(lab, "migrate", guest="200", target="pve2", shells=False)
+    assert ("zfs-stale-pages" in result.get("msg", "")) is not has_booted

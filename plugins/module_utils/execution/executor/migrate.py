@@ -13,6 +13,7 @@ from ...inputs.guests import select_guests, single_guests
 from ...planning.placement.policy import Policy
 from ...work.report import Report
 from ..locate import read_resources
+from ..move.owed_drops import make_owed_drops
 from ..move.request import MoveRequest
 from ..power.noted import await_noted_shutdowns, start_noted_after_failure, with_noted_starts
 from .batch import migrate_all, migrate_one
@@ -73,4 +74,6 @@ def migrate(
         raise
     if check:
         return result
+    if warnings := make_owed_drops(session):
+        result["warnings"] = [*result["warnings"], *warnings]
     return with_noted_starts(session, result)

@@ -10,7 +10,7 @@ from functools import partial
 from ...api import read
 from ...api.errors import ApiError, MobilityError
 from ...api.session import Session
-from ...api.task_list import ListedTask, guest_history
+from ...api.task_list import ListedTask, guest_history, search_tasks
 from ...api.tasks import TaskLog
 from ...common.ignoring import ignoring
 from ...model.zfs.page_cache import DROP_PAGES, PageCache
@@ -19,6 +19,8 @@ from ..node.host import Host, usable_host
 from .logins import insist
 
 _OF_RUNNING_CONTAINER = ("vzstart", "vzshutdown", "vzstop")
+_FEWEST_AFTER_ROTATION = 300
+"""A node forgets tasks by files of 50 kB, and keeps a full one. A shorter list has lost nothing."""
 
 
 def read_page_cache(session: Session) -> PageCache:
@@ -71,7 +73,7 @@ def replica_nodes(session: Session, containers: Mapping[int, str]) -> dict[str, 
 
 
 def has_run_since_boot(session: Session, vmid: int, node: str) -> bool:
-    """Return whether a node has run a container since its boot. If its tasks cannot be read, it may have."""
+    """Return whether a node has run a container since its boot. If its tasks do not tell, it may have."""
     if (vmid, node) not in session.stale_pages:
         session.stale_pages[vmid, node] = True
         with ignoring(ApiError):
@@ -82,7 +84,15 @@ def has_run_since_boot(session: Session, vmid: int, node: str) -> bool:
 def _tasks_show_running(session: Session, vmid: int, node: str) -> bool:
     uptime = int(session.get(f"/nodes/{node}/status", fresh=5.0)["uptime"])
     booted_at = (read.cluster_time(session, node) or 0) - uptime
-    return any(_shows_running(session, task) for task in guest_history(session, vmid, node).since(booted_at))
+    if any(_shows_running(session, task) for task in guest_history(session, vmid, node).since(booted_at)):
+        return True
+    return not _remembers_tasks_since(session, node, booted_at)
+
+
+def _remembers_tasks_since(session: Session, node: str, time: int) -> bool:
+    """Return whether the task list of a node reaches back to that Unix time."""
+    ended = search_tasks(partial(session.get, fresh=60.0), node, only_ended=True)
+    return len(ended) < _FEWEST_AFTER_ROTATION or any(task.end <= time for task in ended)
 
 
 def _shows_running(session: Session, task: ListedTask) -> bool:

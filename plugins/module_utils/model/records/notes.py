@@ -39,6 +39,8 @@ class NoteKind(enum.Enum):
     """The name of ``RESTART`` for a move of disks, up to 1.4.0. It is only read."""
     LIVE_MOVE = "move-of-"
     """Guests that ran when ``migrate`` began."""
+    STALE_PAGES = "pages-of-"
+    """A node that has to drop its page cache once a container has left it."""
     RESTART = "restart-of-"
     """A guest that was asked to shut down, and whose start no record of work owes."""
 
