@@ -115,6 +115,7 @@ class Job(Report):
                 self.result = self.step("abandon")
                 for step in self.result.get("steps", ()):
                     self.variables["after_drain"](step["node"], step["guests"])
+                self.error = self.result.get("msg", "")
                 return self
             try:
                 self._upgrade()

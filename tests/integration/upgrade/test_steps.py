@@ -364,7 +364,9 @@ def test_giving_up_lists_what_is_not_safe(start):
     lab = start()
     before = operator_state(lab)
     job(lab, after=refuse).run()
-    text = Job(lab, state="abandoned").succeed().text
+    given_up = Job(lab, state="abandoned").run()
+    text = given_up.text
+    assert "120 gpu on pve1 is still off" in given_up.error
     assert "run there: ha-manager crm-command node-maintenance disable pve1" in text
     assert "run there: qm start 120" in text
     assert operator_state(lab) == before | {"maintenance": ["pve1"], "running": [100, 110, 200]}

@@ -163,7 +163,8 @@ def test_abandoned_work_hands_its_starts_over(held, calls, record, offline, answ
         note_guests=lambda _records, _kind, entries, _why: [[entry.vmid for entry in entries]],
         **{"stopped_by_owners": set(), "is_owed_after_migration": False} | answers,
     )
-    assert recorded.hand_over_starts(held(record, guests=[VM, CT], offline=offline)) == [vmids] * (vmids is not None)
+    unpaid = recorded.hand_over_starts(held(record, guests=[VM, CT], offline=offline))
+    assert unpaid.warnings == [vmids] * (vmids is not None)
 
 
 @pytest.mark.parametrize(("failures", "waits"), [({}, 1), ({200: "No."}, 0)])

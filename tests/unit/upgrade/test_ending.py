@@ -9,6 +9,7 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked
 from ansible_collections.pve.mobility.plugins.module_utils.execution.loans.give_back import Returns
+from ansible_collections.pve.mobility.plugins.module_utils.execution.power.recorded import UnpaidStarts
 from ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade import finish
 from ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade.journal import read_journal, write_journal
 from ansible_collections.pve.mobility.plugins.module_utils.model.records.record import (
@@ -62,7 +63,7 @@ def ending(calls):
         " require_running require_none_recovered await_earlier_step start_left_off",
         give_back=Returns(),
         hand_over=[],
-        hand_over_starts=[],
+        hand_over_starts=UnpaidStarts([]),
         describe_old_code=[],
         suggest_test_moves=["Try it."],
     )
@@ -366,7 +367,8 @@ def test_giving_up_lists_all_that_is_left(giving_up):
         describe_pending_hooks=["Hook."],
         describe_old_code=["Old."],
         hand_over=["Loan."],
-        hand_over_starts=["Start."],
+        require_protection_kept=[],
+        hand_over_starts=UnpaidStarts(["Start."]),
     )
     assert (
         printed(run)[1:]

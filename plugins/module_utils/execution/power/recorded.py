@@ -143,11 +143,21 @@ def _restarting_guests(record: WorkRecord, seen: Resources) -> list[Guest]:
     return [guest for guest in moved if guest.type == "lxc" or guest.vmid in restarting_vms]
 
 
-def hand_over_starts(lease: Lease) -> list[str]:
-    """Note the starts that abandoned work still owes, so that ``status`` names these guests. Return warnings."""
+class UnpaidStarts(NamedTuple):
+    """The starts that abandoned work still owes.
+
+    :ivar failure: the sentence about the guests that are off although their node is online; empty if there is none.
+    """
+
+    warnings: list[str]
+    failure: str = ""
+
+
+def hand_over_starts(lease: Lease) -> UnpaidStarts:
+    """Note the starts that abandoned work still owes, so that ``status`` names these guests."""
     records, record = lease.records, lease.record
     if not (record.stopped or record.ran):
-        return []
+        return UnpaidStarts([])
     seen = records.session.retry(lambda: read_resources(records.session))
     online = {node.name for node in seen.nodes if node.online}
     owed = {debt.vmid for debt in record.stopped} - stopped_by_owners(records, record, seen.guests)
@@ -155,7 +165,12 @@ def hand_over_starts(lease: Lease) -> list[str]:
     # Nobody knows how far the migration has come on a node that is away.
     owed |= {guest.vmid for guest in _restarting_guests(record, seen) if guest.node not in online}
     entries = [RecordedGuest(guest.vmid, guest.node) for guest in seen.guests if guest.vmid in owed]
-    return note_guests(records, NoteKind.GUESTS_OFF, entries, "abandoned work could not start guests again")
+    warnings = note_guests(records, NoteKind.GUESTS_OFF, entries, "abandoned work could not start guests again")
+    off = [guest for guest in seen.guests if guest.vmid in owed and guest.node in online and not guest.running]
+    if not off:
+        return UnpaidStarts(warnings)
+    labels = [f"{guest.label} on {guest.node}" for guest in off]
+    return UnpaidStarts(warnings, f"{format_short_list(labels)} {singular_or_plural(labels)} still off.")
 
 
 def start_left_off(session: Session, lease: Lease, report: Report) -> None:
