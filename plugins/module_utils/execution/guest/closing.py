@@ -148,7 +148,7 @@ def _read_who_halted(
         with ignoring(ApiError):
             nodes = reading.asked & {guest.node, start.guest.node}
             users[guest.vmid] = halted_by(session, guest, nodes, doubts_bulk=True)
-            if guest.status == "stopped" and not users[guest.vmid] and not start.move_failed:
+            if guest.status == "stopped" and not users[guest.vmid] and not (start.move_failed or start.must_last):
                 worked[guest.vmid] = seconds_worked_after_move(session, guest, reading.asked & {start.guest.node})
     return users, worked
 

@@ -38,6 +38,7 @@ class GuestStart:
     :ivar move_failed: whether the guest's move was seen to fail, so that HA is about to start the guest again if it is
         off.
     :ivar left_off: whether the run has shut the guest down, and could not start it. That shutdown excuses nothing.
+    :ivar must_last: whether it is not enough that the guest has survived its move, as in an upgrade.
     """
 
     guest: Guest
@@ -47,6 +48,7 @@ class GuestStart:
     moved_live_at: int = 0
     move_failed: bool = False
     left_off: bool = False
+    must_last: bool = False
 
 
 def moved_live_at(row: Mapping[str, Any]) -> int:
