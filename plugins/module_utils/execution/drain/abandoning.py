@@ -58,8 +58,14 @@ def _losses_away_from_home(records: Records, record: WorkRecord) -> list[Finding
         home, node = homes.get(guest.vmid, guest.node), state.node(guest.node)
         if home == guest.node or node is None:
             continue
-        at_home = replace(guest, node=home)
-        move = MoveFacts(at_home, node, Mode.OFFLINE, Precondition(running=False), state=state, must_stay=True)
+        move = MoveFacts(
+            guest=replace(guest, node=home),
+            target=node,
+            mode=Mode.OFFLINE,
+            precondition=Precondition(running=False),
+            state=state,
+            must_stay=True,
+        )
         found += [replace(item, guest=guest.vmid) for item in check_protection_for_move(move)]
     return found
 
