@@ -99,7 +99,7 @@ def check_drain(
     """
     judged = judge_drain(state, node, Policy(options, to=to))
     plan = judged.plan
-    rates = Rates.of(state, options.thresholds, is_limited=bool(plan.safe_rates))
+    rates = Rates.of(state, options.thresholds, is_limited=bool(plan.bwlimit))
     targets = {move.guest: move for move in plan.moves}
     proposals = []
     for guest in filter(None, map(state.guest, sorted({*targets, *(stay.guest for stay in plan.stays)}))):

@@ -55,20 +55,21 @@ def test_only_the_two_ends_count(target, mib):
     assert limits_sent(lab, "drain", {"node": "pve1", "to": [target]}) == {100: mib}
 
 
-def test_another_target_gets_its_own_limit():
-    lab = one_link_lab((10, 10, 1), disks(45))
+@pytest.mark.parametrize(("size", "first_mib"), [(45, 834), (10, 0)], ids=["long", "only long on the slow link"])
+def test_another_target_gets_its_own_limit(size, first_mib):
+    lab = one_link_lab((10, 1, 10), disks(size))
     request, tried = lab.request, []
 
     def refusing_the_first(method, path, params=None, **others):
         if method == "POST" and path.endswith("/migrate"):
-            tried.append((params["target"], int(params["bwlimit"]) // 1024))
+            tried.append((params["target"], int(params.get("bwlimit", 0)) // 1024))
             if len(tried) == 1:
                 params = params | {"targetstorage": "missing"}
         return request(method, path, params, **others)
 
     lab.request = refusing_the_first
     timed(lab, "drain", node="pve1")
-    assert sorted(tried) == [("pve2", 834), ("pve3", 83)]
+    assert tried == [("pve3", first_mib), ("pve2", 83)]
 
 
 @pytest.mark.parametrize(

@@ -8,12 +8,13 @@ import math
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from ...checks.corosync_link import SafeRates, limit_alone
+from ...checks.corosync_link import ADVISED_SHARE, SafeRates, limit_alone
 from ...model.moves.bandwidth import MOST_KIB
 from ...model.moves.move import MoveFacts
 from ...planning.placement.estimate import configured_limit
+from ...planning.placement.plan import Move
 from ...planning.placement.progress import DrainMove
-from ...planning.placement.shares import Link, LinkLoad, in_whole_mib, links_of
+from ...planning.placement.shares import LONG_S, LinkLoad, OneWayLink, in_whole_mib, links_of
 from ..move.follow import MoveFollower
 from .second_attempts import SecondAttempts
 from .state import RunState
@@ -35,20 +36,32 @@ class LinkShares:
     second_attempts: SecondAttempts = field(default_factory=SecondAttempts)
     granted: dict[int, int] = field(default_factory=dict)
 
+    @property
+    def limits_all(self) -> bool:
+        """Whether the plan has a limit for each migration that it requests."""
+        return bool(self.safe_rates and self.state.plan is not None and self.state.plan.bwlimit)
+
+    def _whole(self, move: Move, target: str) -> int:
+        """Return the KiB/s of a move that has its links to itself; 0 if it needs no limit."""
+        alone = limit_alone(self.safe_rates, move.source, target)
+        has_other_speed = alone != limit_alone(self.safe_rates, move.source, move.target)
+        is_long = move.bytes >= LONG_S * alone * 1024 / ADVISED_SHARE
+        return alone if self.limits_all or (has_other_speed and is_long) else 0
+
     def needed(self, entry: DrainMove, target: str) -> int:
         """Return the KiB/s that must be free on its links before a move starts."""
         move = entry.move
-        alone = limit_alone(self.safe_rates, move.source, target)
+        alone = self._whole(move, target)
         if not alone or not move.bytes:
             return 0
         if move.ha:
             return min(move.share, alone)
-        is_as_planned = alone == limit_alone(self.safe_rates, move.source, move.target)
+        is_as_planned = target == move.target or (not move.replica and alone == self._whole(move, move.target))
         if move.share and is_as_planned and not self.second_attempts.includes(entry):
             return move.share
         return alone
 
-    def full_links(self, entry: DrainMove, target: str, going: Going) -> set[Link]:
+    def full_links(self, entry: DrainMove, target: str, going: Going) -> set[OneWayLink]:
         """Return the links on which a move does not fit now. HA's moves do not wait for each other."""
         needed = self.needed(entry, target)
         if not needed:
@@ -61,7 +74,7 @@ class LinkShares:
     def grant(self, entry: DrainMove, facts: MoveFacts, going: Going) -> int:
         """Return the KiB/s with which a move is requested; 0 for no limit of ours."""
         source, target = entry.move.source, facts.target.name
-        alone = facts.safe_limit or limit_alone(self.safe_rates, source, target)
+        alone = facts.safe_limit or self._whole(entry.move, target)
         kib = self.needed(entry, target) or alone
         if kib < alone and not self._is_followed(entry, target, going):
             free = self._load(going).free(*links_of(source, target))
@@ -89,7 +102,7 @@ class LinkShares:
             entry, moving = self.state.entries[number], follower.moving
             kib = self.needed(entry, moving.target)
             if kib and not entry.move.ha:
-                kib = self.granted.get(number) or limit_alone(self.safe_rates, moving.source, moving.target)
+                kib = self.granted.get(number) or self._whole(entry.move, moving.target)
             if not follower.landed:
                 load.hold(links_of(moving.source, moving.target), kib)
         return load

@@ -17,7 +17,7 @@ from ...common.grouped import group_by_key
 from ...model.moves.move import Mode
 from ...planning.placement.plan import ParallelLimits
 from ...planning.placement.progress import DrainMove
-from ...planning.placement.shares import Link, links_of
+from ...planning.placement.shares import OneWayLink, links_of
 from ..move.follow import MoveFollower
 from .link_shares import LinkShares
 from .partner_groups import PartnerGroups
@@ -140,7 +140,7 @@ class MoveQueue:
         if not waiting:
             return None
         places = self._slots_used_by(going.values())
-        awaited: set[Link] = set()
+        awaited: set[OneWayLink] = set()
         for entry in waiting:
             free = self._free_targets(entry, len(self.partner_groups.partners(entry)), places, going)
             if not free:
@@ -167,7 +167,7 @@ class MoveQueue:
             if follower.moving.task is not None and not follower.landed:
                 move = self.state.entries[number].move
                 left[move.source] += max(0, move.bytes - follower.progress.carried)
-        enough = BUSY * self.state.plan.rate if self.state.plan is not None and not self.safe_rates else 0.0
+        enough = BUSY * self.state.plan.rate if self.state.plan is not None and not self.shares.limits_all else 0.0
 
         def place(entry: DrainMove) -> tuple[bool, int, bool]:
             move = entry.move

@@ -366,7 +366,8 @@ class Plan:
     :ivar relaxable: HA rules that hold guests, and that ``relax_ha_rules`` would disable.
     :ivar bwlimit: the lowest limit in KiB/s with which a migration leaves room for corosync; 0 for no limit.
     :ivar bwlimit_alone: the highest such limit.
-    :ivar safe_rates: the KiB/s that migrations may take together of each node's link; empty for no limit.
+    :ivar safe_rates: the KiB/s that migrations may take together of each node's link. Without ``bwlimit``, they
+        only hold for a second attempt to a slower node.
     """
 
     kind: str

@@ -19,7 +19,7 @@ from ...checks.corosync_link import SafeRates
 from ...common.grouped import group_by_key
 from .estimate import Rates
 from .plan import ParallelLimits
-from .shares import MOST_SHARING, Demand, Link, LinkLoad, choose_share, in_whole_mib, links_of
+from .shares import MOST_SHARING, Demand, LinkLoad, OneWayLink, choose_share, in_whole_mib, links_of
 
 _MOMENT = 1e-6
 _WORTH_SHARING = 1.03
@@ -59,7 +59,7 @@ class Job:
     demand: Demand | None = None
 
     @property
-    def links(self) -> tuple[Link, Link]:
+    def links(self) -> tuple[OneWayLink, OneWayLink]:
         return links_of(self.source, self.target)
 
     def alone(self, rates: Rates) -> float:
@@ -100,7 +100,9 @@ def schedule(
     """
     may_share = sum(job.demand is not None and job.demand.may_share for job in jobs)
     counts = range(1, MOST_SHARING + 1) if may_share else [MOST_SHARING]
-    tries = [_Schedule(rates, limits, start, safe_rates or {}, sharing).run(jobs) for sharing in counts]
+    tries = [
+        _Schedule(rates, limits, start, safe_rates=safe_rates or {}, sharing=sharing).run(jobs) for sharing in counts
+    ]
 
     # The copies of each speed are kept short too, because those to a slow node may take less time than expected.
     of_speeds = group_by_key((job.demand.alone, job.id) for job in jobs if job.demand is not None)
@@ -118,8 +120,8 @@ class _Schedule:
         """:param sharing: the most copies that share the safe rate of a link."""
         self.rates, self.limits, self.now = rates, limits, start
         self.load, self.sharing = LinkLoad(safe_rates), sharing
-        self.waiting: defaultdict[Link, dict[int, Demand]] = defaultdict(dict)
-        self.waiting_kib: defaultdict[Link, float] = defaultdict(float)
+        self.waiting: defaultdict[OneWayLink, dict[int, Demand]] = defaultdict(dict)
+        self.waiting_kib: defaultdict[OneWayLink, float] = defaultdict(float)
         self.running: list[_Running] = []
         self.slots: dict[int, Slot] = {}
         self.started: set[int] = set()
@@ -203,7 +205,7 @@ class _Schedule:
             return False
         return job.demand is None or self._share_for(job, job.demand) > 0
 
-    def _holders(self, link: Link) -> list[_Running]:
+    def _holders(self, link: OneWayLink) -> list[_Running]:
         """Return the moves in progress that hold a part of a link."""
         return [item for item in self.running if item.share and link in item.job.links]
 

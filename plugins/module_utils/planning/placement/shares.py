@@ -26,16 +26,16 @@ _NEARLY_ALL = 0.85
 _IN_TIME = 1.1
 
 
-class Link(NamedTuple):
+class OneWayLink(NamedTuple):
     """One direction of a node's link."""
 
     node: str
     is_outgoing: bool
 
 
-def links_of(source: str, target: str) -> tuple[Link, Link]:
+def links_of(source: str, target: str) -> tuple[OneWayLink, OneWayLink]:
     """Return the links that a copy crosses."""
-    return Link(source, is_outgoing=True), Link(target, is_outgoing=False)
+    return OneWayLink(source, is_outgoing=True), OneWayLink(target, is_outgoing=False)
 
 
 @dataclass(slots=True)
@@ -43,13 +43,13 @@ class LinkLoad:
     """The KiB/s that the copies in progress hold of each link."""
 
     safe_rates: SafeRates
-    held: Counter[Link] = field(default_factory=Counter)
+    held: Counter[OneWayLink] = field(default_factory=Counter)
 
-    def hold(self, links: Iterable[Link], kib: int) -> None:
+    def hold(self, links: Iterable[OneWayLink], kib: int) -> None:
         for link in links:
             self.held[link] += kib
 
-    def free(self, *links: Link) -> float:
+    def free(self, *links: OneWayLink) -> float:
         """Return the KiB/s that are left on all of these links."""
         return min(self.safe_rates.get(link.node, math.inf) - self.held[link] for link in links)
 
