@@ -14,4 +14,7 @@ bugfixes:
     and ``pinned=auto`` could shut a guest down for that. Run the task again when the node answers.
   - >-
     Advice - ``backup-lost`` names the storage that the target lacks. The audit no longer says that ``zfs_storage`` empties unlisted
-    datasets. The refusals of a node in two ``sets`` and of a bare ``nodes`` name a way out.
+    datasets. The refusals of a node in two ``sets`` and of a bare ``nodes`` name a way out. That of a hook for another node
+    advises ``--limit``.
+  - >-
+    drain, drain_node - ``state=restored`` reports a change when it opens a drained node, so handlers of that task now run.

@@ -50,7 +50,8 @@ def assert_refused(site, said, *words):
 )
 def test_a_play_in_which_a_hook_would_get_another_nodes_variables_is_refused(site, role, keywords):
     site.write("hook.yml", [{"debug": {}}])
-    assert_refused(site, play(site, role, **keywords), "serial: 1", "hosts: localhost", "run_once: true")
+    way_out = "serial: 1" if keywords["hosts"] == "pve_nodes" else "--limit"
+    assert_refused(site, play(site, role, **keywords), way_out, "hosts: localhost", "run_once: true")
 
 
 @pytest.mark.parametrize(

@@ -45,6 +45,13 @@ def start_guest(lab, vmid):
     lab.advance(60)
 
 
+def test_opening_a_drained_node_is_a_change_once():
+    lab = start({100: {"node": "pve1"}})
+    succeeds(lab, "drain", node="pve1")
+    runs = [succeeds(lab, "drain", node="pve1", state="restored", check=check) for check in (True, False, True, False)]
+    assert [result["changed"] for result in runs] == [True, True, False, False]
+
+
 def test_a_node_whose_only_guest_was_just_shut_down_gets_no_guests():
     lab = start({100: RENDER, 101: {"node": "pve2"}, 102: {"node": "pve3", "memory": "16G"}})
     succeeds(lab, "drain", node="pve1", pinned="stop")
