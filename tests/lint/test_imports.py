@@ -224,7 +224,7 @@ def test_no_folders_import_each_other_in_a_circle() -> None:
 
 
 ROWS = (
-    "drift upgrade",
+    "drift layout upgrade",
     "drain storage recovery remote imports offsite failover",
     "executor loans",
     "move replication datacenter",

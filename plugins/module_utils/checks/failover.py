@@ -36,8 +36,8 @@ def check_failover_kept(
         copied = copied_replicas(before)
         staying = [job for job in after.replication_jobs if not job.removing]
         replicas = {job.target for job in staying if job.target in copied or not job.disabled}
-    had = _nodes_with_disks(before, copied_replicas(before))
-    if had and not _nodes_with_disks(after, replicas):
+    had = nodes_with_disks(before, copied_replicas(before))
+    if had and not nodes_with_disks(after, replicas):
         yield _no_node_left(before, after, had)
     elif unread := before.failed_read("storages") or before.failed_read("ha"):
         yield unread_refusal(FAILOVER_LOST, f"HA can still recover {guest.label} afterwards", unread, guest.vmid)
@@ -50,12 +50,12 @@ def check_choices_kept(before: ClusterState, after: ClusterState, replicas: Coll
     (guest,) = before.guests
     if not _is_recovered_by_ha(before) or not before.knows("ha"):
         return
-    had = _nodes_with_disks(before, copied_replicas(before))
+    had = nodes_with_disks(before, copied_replicas(before))
     # A node in maintenance mode is no choice now, but it will be one again.
     in_service = [name for name in recovery_choices(before, guest) if not _is_in_maintenance(before, name)]
     if not in_service or not set(in_service).issubset(had):
         return
-    holders = _nodes_with_disks(after, replicas)
+    holders = nodes_with_disks(after, replicas)
     choices = recovery_choices(after, after.guests[0])
     known_gaps = set(recovery_choices(before, guest)).difference(had)
     wrong = [name for name in choices if name not in holders and name not in known_gaps]
@@ -89,18 +89,19 @@ def _is_in_maintenance(state: ClusterState, node: str) -> bool:
     return state.ha is not None and state.ha.node_state(node) == "maintenance"
 
 
-def _nodes_with_disks(state: ClusterState, replicas: Collection[str]) -> list[str]:
+def nodes_with_disks(state: ClusterState, replicas: Collection[str]) -> list[str]:
+    """Return the other nodes that HA may use for the one guest of a state, and that have its disks."""
     (guest,), (config,) = state.guests, state.guest_configs
     return failover_nodes(state, guest.node, state.rules_of(guest.sid), config.disks, replicas)
 
 
 def _no_node_left(before: ClusterState, after: ClusterState, had: list[str]) -> Finding:
     (guest,) = before.guests
-    by_replica = _nodes_with_disks(after, [node.name for node in after.nodes])
+    by_replica = nodes_with_disks(after, [node.name for node in after.nodes])
     way = "keep its disks on shared storage, or remove it from HA"
     if by_replica:
         # Proxmox VE creates no job for a guest that has no disk on ZFS yet.
-        how = "" if replicated_disks(before, guest.vmid) else " (guest_layout moves and replicates it in one task)"
+        how = "" if replicated_disks(before, guest.vmid) else " (name it in replicas of guest_layout)"
         way = f"it needs shared storage, a replica on {' or '.join(by_replica[:3])}{how}, or no HA"
     message = (
         f"HA can recover {guest.label} on {format_short_list(had)} now, but afterwards no other node that it may use"

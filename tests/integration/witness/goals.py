@@ -55,6 +55,15 @@ def replicated_to(node, cluster):
                 yield vmid, f"has no replica on {node}"
 
 
+def laid_out(vmid, cluster, *, node, storage, replicas):
+    yield from all_on(node, cluster)
+    yield from disks_on(storage, cluster)
+    for name in replicas:
+        yield from replicated_to(name, cluster)
+    if not replicas and jobs(cluster):
+        yield vmid, "has jobs"
+
+
 def drained(cluster):
     for vmid, entry in cluster.fs.vmlist.items():
         if entry.node == SOURCE and works(cluster, vmid):

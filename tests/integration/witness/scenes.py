@@ -107,6 +107,16 @@ def moving_disks(name, vmid, second_disk, **options):
     return Scene(name, cluster(vmid) | {"guests": {vmid: guest}}, run, partial(goals.disks_on, "san"))
 
 
+def laying_out(name, vmid, guest, rule=(), **wish):
+    """Return a wish for one guest. :param rule: the nodes of the HA rule that an earlier task has written."""
+    layout = cluster(vmid, upgrade=None) | {"guests": {vmid: GUESTS[vmid] | guest}}
+    if rule:
+        nodes = {"type": "node-affinity", "resources": [f"vm:{vmid}"], "nodes": list(rule), "strict": True}
+        layout["ha"]["rules"] = {f"replicas-vm-{vmid}": nodes}
+    run = module("guest_layout", guest=vmid, allow_stop=True, timeout="10m", **wish)
+    return Scene(name, layout, run, partial(goals.laid_out, vmid, **wish))
+
+
 def draining(kind, drain, *vmids):
     """Return a drain and its return. Only the guest with a device may be shut down."""
     layout, abandon = cluster(*vmids), partial(end_drain, "abandoned")
@@ -146,6 +156,17 @@ SCENES = (
         module("replication_job", guest=PLAIN, replicas=["pve3"], wait_for_sync=True, timeout="5m"),
         partial(goals.replicated_to, "pve3"),
     ),
+    laying_out("guest_layout-to-zfs", HA_CONTAINER, {"disk": "nas:1G"}, node=TARGET, storage="tank", replicas=["pve3"]),
+    laying_out(
+        "guest_layout-new-node",
+        HA_VM,
+        {"disk": "tank:1G", "replicate": ["pve3"]},
+        rule=(SOURCE, "pve3"),
+        node=TARGET,
+        storage="tank",
+        replicas=["pve3"],
+    ),
+    laying_out("guest_layout-to-shared", CONTAINER, GUESTS[PLAIN], node=TARGET, storage="nas", replicas=[]),
     *draining("restart", drain_node, HA_STAYS, CONTAINER),
     *draining("stop", drain_node, PLAIN, DEVICE),
     *draining("maintenance", partial(drain_node, maintenance=True), HA_VM, PREFERS),

@@ -26,12 +26,16 @@ class ReplicationRequest:
     :ivar nodes: the nodes that have the guest's data, including its own; for removal, the targets whose jobs are
         removed, None for all. With ``present``, None means the enabled jobs that the guest has.
     :ivar single: whether only the job to the one node in ``nodes`` is meant.
+    :ivar keeps_others: whether jobs to other nodes than ``nodes`` stay.
+    :ivar judges_ha: whether to judge what the change means for HA. A caller with further steps judges their end.
     :ivar discard: IDs or names of guests whose old volumes a repair deletes.
     """
 
     guest: str
     nodes: tuple[str, ...] | None = None
     single: bool = False
+    keeps_others: bool = False
+    judges_ha: bool = True
     settings: Settings = field(default_factory=Settings)
     present: bool = True
     cleanup: str = "full"

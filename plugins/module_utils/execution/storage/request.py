@@ -14,6 +14,7 @@ from ...checks.judge import disk_kinds
 from ...common.spelling import suggest_name
 from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import GuestConfig
+from ...model.state import ClusterState
 from ...model.storage.disk import Disk, DiskKind
 from ..common_options import build_request, check_minimum, parse_accept, unique_names
 
@@ -30,6 +31,7 @@ class DiskRequest:
     :ivar only_new_id: whether nothing may be copied, even if the two IDs would store new volumes differently.
     :ivar awaits_jobs: whether the guest's jobs are run and waited for in any case. Their runs delete the old replicas.
     :ivar planned: the definition that the ZFS target will have, in the form of ``GET /storage``; only for a check.
+    :ivar foreseen: the cluster after the steps that come first, such as a migration; only for a check.
     :ivar other_formats: what takes the place of ``format`` for single disks, by key; see :mod:`formats`.
     """
 
@@ -49,6 +51,7 @@ class DiskRequest:
     only_new_id: bool = False
     awaits_jobs: bool = False
     planned: Mapping[str, Any] | None = field(default=None, compare=False)
+    foreseen: ClusterState | None = field(default=None, compare=False)
     other_formats: Mapping[str, str | None] = field(default_factory=dict, compare=False)
 
     def format_of(self, disk: Disk) -> str | None:

@@ -10,8 +10,10 @@ from dataclasses import replace
 from ..cluster.resources import Guest
 from ..guests.guest_config import GuestConfig
 from ..replication.jobs import ReplicationJob
+from ..replication.replica_evidence import ReplicaEvidence
 from ..state import ClusterState
 from ..storage.disk import Disk, DiskKind, volume_name
+from ..storage.storage_types import ZFS
 from .disk_move import DiskMove
 from .move import MoveFacts
 
@@ -53,7 +55,8 @@ def state_after_disk_moves(before: ClusterState, moves: Sequence[DiskMove]) -> C
             continue
         # Only the owner in the name of the copy is known, and matters.
         volid = f"{storage}:vm-{config.vmid}-{disk.key}"
-        disks.append(replace(disk, storage=storage, volid=volid, base=None, size=move.size))
+        kind = "subvol" if config.type == "lxc" and move.target.type == ZFS else move.format
+        disks.append(replace(disk, storage=storage, volid=volid, base=None, size=move.size, format=kind))
         reserved.pop(disk.key, None)
         if move.volume is not None and move.volume.used is not None:
             used[disk.key] = move.volume.used
@@ -61,6 +64,35 @@ def state_after_disk_moves(before: ClusterState, moves: Sequence[DiskMove]) -> C
             # An unused disk has no options, so replicate=0 is lost.
             disks.append(replace(disk, key=f"the kept source of {disk.key}", kind=DiskKind.UNUSED, replicate=True))
     return replace(before, guest_configs=(replace(config, disks=tuple(disks), used=used, reserved=reserved),))
+
+
+def with_guest(state: ClusterState, changed: ClusterState) -> ClusterState:
+    """Return the whole cluster with a guest as ``changed`` has it, which is a result of :func:`state_of_guest`.
+
+    What was read of replicas is dropped, because it says nothing about those that the change makes.
+    """
+    (guest,), (config,) = changed.guests, changed.guest_configs
+    jobs = (job for job in state.replication_jobs if job.guest != guest.vmid)
+    ha = state.ha
+    if ha is not None and guest.sid in ha.services:
+        ha = replace(ha, services={**ha.services, guest.sid: replace(ha.services[guest.sid], node=guest.node)})
+    return replace(
+        state,
+        guests=tuple(guest if item.vmid == guest.vmid else item for item in state.guests),
+        guest_configs=tuple(config if item.vmid == guest.vmid else item for item in state.guest_configs),
+        replication_jobs=(*jobs, *changed.replication_jobs),
+        ha=ha,
+        replica_evidence=ReplicaEvidence(),
+    )
+
+
+def with_space_taken(state: ClusterState, storage: str, node: str, size: int) -> ClusterState:
+    """Return the cluster after so many bytes were written to a storage of a node."""
+    status = state.storage_on(storage, node)
+    if status is None:
+        return state
+    filled = replace(status, used=status.used + size, avail=max(0, status.avail - size))
+    return replace(state, storage_status=tuple(filled if item is status else item for item in state.storage_status))
 
 
 def _on_storage(disk: Disk, storage: str) -> Disk:

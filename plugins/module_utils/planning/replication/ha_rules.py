@@ -8,7 +8,8 @@ A recovered guest cannot start on a node without a copy. A strict node affinity 
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Collection, Iterable, Iterator, Mapping
+import itertools
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 
 from ...checks.effects import RULE_IS_WRITTEN
@@ -136,7 +137,7 @@ def _compare_rules_with_replicas(
         else:
             found.contradictions.append(_contradiction(sid, rule, nodes))
     for nodes, sids in sorted(lacking.items()):
-        name = _free_rule_name(nodes, by_id, found.rest)
+        name = _name_for(nodes, by_id, found.rest)
         if name in disabled:
             # It is created again.
             found.rest[name] = []
@@ -149,15 +150,17 @@ def _compare_rules_with_replicas(
     return found
 
 
-def _free_rule_name(nodes: tuple[str, ...], by_id: Mapping[str, HaRule], rest: Mapping[str, list[str]]) -> str:
-    """Return the name for a rule with these nodes. A rule that has got other nodes keeps its guests, and its name."""
-    name = usual = replica_rule_name(nodes)
+def _name_for(nodes: tuple[str, ...], by_id: Mapping[str, HaRule], rest: Mapping[str, list[str]]) -> str:
+    """Return the name of the rule for these nodes. A rule that has got other nodes keeps its guests, and its name."""
     emptied = {id for id, sids in rest.items() if not sids}
-    number = 1
-    while name in by_id and name not in emptied and by_id[name].nodes.keys() != set(nodes):
-        number += 1
-        name = f"{usual}_{number}"
-    return name
+    taken = {id for id, rule in by_id.items() if id not in emptied and rule.nodes.keys() != set(nodes)}
+    return free_rule_name(replica_rule_name(nodes), lambda id: id not in taken)
+
+
+def free_rule_name(usual: str, is_free: Callable[[str], bool]) -> str:
+    """Return the usual name of a rule if that is free, or else the first free one with a number."""
+    numbered = (f"{usual}_{number}" for number in itertools.count(2))
+    return next(filter(is_free, itertools.chain([usual], numbered)))
 
 
 def replica_rule_name(nodes: Iterable[str]) -> str:

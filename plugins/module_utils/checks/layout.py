@@ -1,0 +1,50 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Judges the end of a ``guest_layout``: whether it can exist, and whether HA recovers the guest there."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from dataclasses import replace
+
+from ..common.quantity import join_with_and, singular_or_plural
+from ..model.cluster.resources import Guest
+from ..model.ha.ha_config import NODES
+from ..model.state import ClusterState
+from ..model.verdicts.protection import failover_nodes, recovery_choices
+from .failover import FAILOVER_LOST
+from .finding import Finding
+from .protection import LAST_REPLICA
+
+
+def check_only_own_node(guest: Guest, node: str, jobs: Collection[str]) -> Iterator[Finding]:
+    """Report a list of replicas that only names the guest's node. The guest may have failed over to its replica."""
+    if jobs:
+        yield LAST_REPLICA.found(
+            f"replicas only names {node}, the node of {guest.label}, so it would lose its last replica",
+            "name the other nodes that are to have its data, or ask for no replica with replicas: []",
+            guest=guest.vmid,
+            node=node,
+        ).unless_accepted()
+
+
+def check_rule_fits_replicas(state: ClusterState) -> Iterator[Finding]:
+    """Report an HA rule that lets HA take a replicated guest to a node without its disks, once all nodes are online.
+
+    :param state: a result of ``state_of_guest``.
+    """
+    (guest,), (config,) = state.guests, state.guest_configs
+    rules, replicas = state.rules_of(guest.sid), state.replicas_of(guest)
+    rule = next((rule for rule in rules if rule.type == NODES and rule.active), None)
+    if rule is None or not replicas or not guest.managed:
+        return
+    all_online = replace(state, nodes=tuple(replace(node, status="online") for node in state.nodes))
+    holders = {*replicas, *failover_nodes(state, guest.node, rules, config.disks, replicas)}
+    if wrong := [name for name in recovery_choices(all_online, guest) if name not in holders]:
+        yield FAILOVER_LOST.found(
+            f"the HA rule {rule.id} lets HA recover {guest.label} on {join_with_and(wrong)}, which"
+            f" {singular_or_plural(wrong, 'gets', 'get')} no replica",
+            f"take {guest.sid} out of that rule, so that the task keeps one for it, or add those nodes to replicas",
+            guest=guest.vmid,
+            nodes=sorted(replicas),
+        ).unless_accepted()

@@ -1,0 +1,44 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What an interrupted run may have left of a guest: a move that goes on, or a shutdown without its start."""
+
+from __future__ import annotations
+
+from ...api.errors import Conflict, TimedOut
+from ...api.session import Session
+from ...model.cluster.resources import Guest
+from ...work.engine import wait
+from .. import status
+from ..move.in_progress import move_tasks_on_other_nodes
+from ..storage.in_progress import find_running_disk_move
+
+POLL_S = 3.0
+
+
+def require_no_unfinished_work(session: Session, guest: Guest) -> None:
+    """Refuse to change a guest during a drain, an upgrade or a recovery. It could go back to a node that they need.
+
+    :raises Conflict: such work is unfinished.
+    """
+    found = status.run(session)
+    if any(row["out_of_service"] for row in found["work"]):
+        lines = [f"{guest.label} is not changed until this work is finished.", *found["lines"]]
+        raise Conflict("\n".join(lines), guest=guest.vmid)
+
+
+def await_moves(session: Session, guest: Guest, timeout: float) -> bool:
+    """Wait for a disk move of the guest, and for the end of the migration that has brought it. Return if there was one.
+
+    :param timeout: the time limit in seconds; 0 for none.
+    :raises TimedOut: the task has not ended in time.
+    """
+
+    def is_quiet() -> bool:
+        return find_running_disk_move(session, guest)[1] is None and not any(move_tasks_on_other_nodes(session, guest))
+
+    if is_quiet():
+        return False
+    until = session.clock.monotonic() + timeout if timeout else None
+    if not wait(is_quiet, session.clock, until, POLL_S, f"the move of {guest.label} to end"):
+        raise TimedOut(f"An earlier move of {guest.label} did not end within {timeout:g} s. Run this again to wait.")
+    return True

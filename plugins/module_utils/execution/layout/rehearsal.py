@@ -1,0 +1,326 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Judges all steps of a layout before the first, each on the cluster that the earlier ones leave. Nothing is written.
+
+Each step gets the checks of its operation. Only the failover is judged once, between the start and the end.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+from dataclasses import dataclass, field, replace
+
+from ...api import read
+from ...api.errors import ApiError, Invalid, NodeUnreachable, TaskFailed
+from ...api.session import Session
+from ...checks import disks, ha_recovery, space
+from ...checks.afterwards import new_findings
+from ...checks.effects import RULE_IS_WRITTEN
+from ...checks.failover import FAILOVER_LOST, check_failover_kept, copied_replicas, nodes_with_disks
+from ...checks.finding import Finding, Severity
+from ...checks.ha_rules import RuleChange
+from ...checks.layout import check_only_own_node, check_rule_fits_replicas
+from ...checks.replication_jobs import NO_SPACE, check_first_copy, check_old_volumes
+from ...checks.scope import Scope
+from ...common.ignoring import ignoring
+from ...model.cluster.resources import Guest
+from ...model.guests.guest_config import GuestConfig
+from ...model.ha.ha_config import partner_groups
+from ...model.moves.predicted_precondition import predict_precondition
+from ...model.moves.state_after import (
+    state_after_disk_moves,
+    state_after_migration,
+    state_of_guest,
+    with_guest,
+    with_space_taken,
+)
+from ...model.moves.volume_transfer import Route
+from ...model.replication.jobs import ReplicationJob
+from ...model.state import ClusterState
+from ...model.verdicts.replica import Evidence, Replica, replicated_disks
+from ...planning.layout.outlook import JudgedStep, cost_of_copies
+from ...planning.layout.rule import plan_rule_change
+from ...planning.layout.steps import Action, Step
+from ...planning.placement.cost import Cost, expected_cost
+from ...planning.replication.ha_rules import rules_after
+from ...planning.replication.replica_set import plan_guest_jobs
+from ...planning.replication.risks import wrong_choices_by_rules
+from ..changes import refuse_blocking
+from ..move.policy import resolve_placement
+from ..move.prepare import snapshot_for_moves
+from ..move.targets import GuestEvidence, MoveContext, choose_mode, fit_request, judge_targets
+from ..move.way import check_sync_and_storage_rights
+from ..power.left_off import require_none_left_off
+from ..replication.decide import check_jobs
+from ..replication.policy import HA_USES
+from ..replication.read import PARTS
+from ..replication.shortfall import describe_failing_job
+from ..rights import recent_rights, require_privileges
+from ..selector import Selector
+from ..snapshot.collect import SnapshotParts, collect_snapshot
+from ..storage import move_disk
+from ..storage.prepare import decide_disks
+from .read import LayoutPlan
+from .request import LayoutRequest
+
+_ABOUT_PROTECTION = frozenset(
+    kind.id
+    for kind in (
+        FAILOVER_LOST,
+        disks.REPLICA_LOST,
+        disks.REPLICATION,
+        ha_recovery.LOCAL_DISK,
+        ha_recovery.NO_REPLICA,
+        ha_recovery.STORAGE_MISSING,
+    )
+)
+"""What a step that may go ahead says of these only holds until the next one. The end says what lasts."""
+_MAY_NOT_FIT = frozenset(kind.id for kind in (disks.SPACE_UNSURE, space.SPACE_UNSURE, NO_SPACE))
+
+
+@dataclass(slots=True)
+class Rehearsal:
+    """The steps of a plan with their costs, and what was found.
+
+    :ivar state: the cluster after the steps that have been judged.
+    :ivar warnings: what the checks of jobs have to say.
+    """
+
+    session: Session
+    request: LayoutRequest
+    plan: LayoutPlan
+    state: ClusterState
+    steps: list[JudgedStep] = field(default_factory=list)
+    findings: list[Finding] = field(default_factory=list)
+    warnings: list[str] = field(default_factory=list)
+
+    @property
+    def guest(self) -> Guest:
+        return self.state.guest(self.plan.guest.vmid) or self.plan.guest
+
+    @property
+    def config(self) -> GuestConfig:
+        return self.state.config(self.plan.guest.vmid) or self.plan.config
+
+    @property
+    def own_state(self) -> ClusterState:
+        return state_of_guest(self.state, self.guest, self.config, self.state.jobs_of(self.guest.vmid))
+
+    def judge(self) -> None:
+        """:raises MobilityError: a step would be refused, or the end costs the guest its failover."""
+        self._require_replicas_wanted_and_working()
+        self._require_nodes_online()
+        start = self.own_state
+        judges = {
+            Action.MOVE_DISKS: self._move_disks,
+            Action.MIGRATE: self._migrate,
+            Action.REPLICATE: self._change_jobs,
+            Action.REMOVE_REPLICAS: self._change_jobs,
+            Action.SET_RULE: self._set_rule,
+        }
+        has_failover = _would_survive(start)
+        for step in self.plan.steps:
+            is_exposed = has_failover and not _would_survive(self.own_state)
+            judged = judges[step.action](step, has_failover)
+            exposed_s = judged.cost.seconds if is_exposed else judged.exposed_s
+            self.steps.append(replace(judged, exposed_s=exposed_s))
+        self.findings = [found for found in self.findings if found.id not in _ABOUT_PROTECTION]
+        self._judge_end(start, self.own_state)
+
+    def _refuse(self, findings: list[Finding]) -> None:
+        refuse_blocking(f"{self.guest.label} cannot get this layout", findings, self.request.accept, "enforce")
+
+    def _require_replicas_wanted_and_working(self) -> None:
+        guest, layout = self.plan.guest, self.plan.layout
+        if self.request.wish.replicas and not layout.replicas:
+            self._refuse(list(check_only_own_node(guest, layout.node, self.plan.replicas)))
+        removed = {node for step in self.plan.steps if step.action is Action.REMOVE_REPLICAS for node in step.nodes}
+        if not layout.names_replicas and removed & layout.replicas:
+            raise Invalid(
+                f"The replicas of {guest.label} have to be made again on its way. Name them in replicas, so that a"
+                " later run knows them if this one is interrupted."
+            )
+        for node, replica in self.plan.replicas.items():
+            is_needed = node in layout.holders and node not in removed and not replica.job.disabled
+            if is_needed and replica.blocking and replica.job.fail_count:
+                raise TaskFailed(describe_failing_job(guest, replica), guest=guest.vmid, job=replica.job.id)
+
+    def _require_nodes_online(self) -> None:
+        copying = (step for step in self.plan.steps if step.action in (Action.MOVE_DISKS, Action.REPLICATE))
+        for node in sorted(self.state.offline.intersection(node for step in copying for node in step.nodes)):
+            what = f"{self.guest.label} cannot be replicated to {node}, which is offline"
+            raise NodeUnreachable(f"{what}. Run this again when it is back, or choose other replicas.", node=node)
+
+    def _refuse_unsure_space(self, findings: Iterable[Finding]) -> None:
+        """A copy that runs out of space would leave the guest halfway, so each one has to be sure to fit."""
+        unsure = (found for found in findings if found.id in _MAY_NOT_FIT)
+        self._refuse([replace(found, severity=Severity.BLOCK).unsure("it may need less") for found in unsure])
+
+    def _judge_end(self, start: ClusterState, end: ClusterState) -> None:
+        actions = {step.action for step in self.plan.steps}
+        lost = list(check_failover_kept(start, end, migrates=actions == {Action.MIGRATE}))
+        if not lost and self.plan.layout.names_replicas:
+            lost = list(check_rule_fits_replicas(end))
+        self._refuse(lost)
+        self.findings += lost
+        if not lost:
+            before, after = (ha_recovery.check_ha_recovery(Scope(state)) for state in (start, end))
+            self.findings += new_findings(before, after)
+
+    # ------------------------------------------------ the steps
+
+    def _move_disks(self, step: Step, has_failover: bool) -> JudgedStep:
+        request = replace(self.request.for_disks(self.guest.vmid, step), foreseen=self.state)
+        decision = decide_disks(self.session, request, self.plan.seen)
+        work, moves = decision.work, decision.moves
+        if work is None:
+            return JudgedStep(step, self.guest.node)
+        move_disk.check_rights(self.session, work)
+        self._refuse_unsure_space(decision.findings)
+        self.findings += decision.findings
+        self.warnings += decision.warnings
+        self._require_no_old_volumes(step)
+
+        after = state_after_disk_moves(self.own_state, moves)
+        self.state = with_guest(self.state, after)
+        size = sum(move.needs.least for move in moves)
+        self.state = with_space_taken(self.state, step.storage, self.guest.node, size)
+        jobs = self.state.jobs_of(self.guest.vmid)
+        copies = cost_of_copies(self.state, self.guest, [job for job in jobs if job.target in step.nodes])
+        cost = replace(work.cost, bytes=work.cost.bytes + copies.bytes, seconds=work.cost.seconds + copies.seconds)
+        return JudgedStep(step, self.guest.node, cost, exposed_s=copies.seconds if has_failover else 0.0)
+
+    def _require_no_old_volumes(self, step: Step) -> None:
+        """Refuse to move the disks while a node that is to copy them has volumes that may get the same names."""
+        guest, layout = self.plan.guest, self.plan.layout
+        known = {disk.volid for disk in self.plan.config.all_disks}
+        later = layout.holders if layout.replicas else ()
+        for node in sorted({*step.nodes, *later} - {self.guest.node} - self.state.offline):
+            with ignoring(ApiError):
+                listed = {volume.volid for volume in read.volumes(self.session, node, step.storage, guest.vmid)}
+                old = tuple(sorted(volid for volid in listed - known if "-disk-" in volid))
+                job = ReplicationJob("", guest.vmid, self.guest.node, node)
+                replica = Replica(job=job, evidence=Evidence.VOLUMES, synced_at=0, unverified=old)
+                remedy = "run pve.mobility.audit, which says whether they can go"
+                found = (item.with_other_remedy(remedy) for item in check_old_volumes(guest, replica, ()))
+                self._refuse([replace(item, severity=Severity.BLOCK) for item in found])
+
+    def _migrate(self, step: Step, _has_failover: bool) -> JudgedStep:
+        session, state, guest, seen = self.session, self.state, self.guest, self.plan.seen
+        request, policy = self.request.for_migration(guest.vmid, step, session.connection)
+        is_managed = state.managed(guest)
+        if is_managed and step.storage:
+            raise Invalid(
+                f"{guest.label} is HA-managed, and HA cannot change its storage on the way to {step.nodes[0]}."
+                " Move it to a storage that both nodes have first."
+            )
+        uses = ["migrate", "migrate.ha"] if is_managed else ["migrate"]
+        require_privileges(recent_rights(session), uses, f"to migrate {guest.label}", vmid=[guest.vmid])
+
+        judge = resolve_placement(policy, seen.guests, seen.nodes).judge
+        evidence = GuestEvidence(
+            guest,
+            predict_precondition(state, guest),
+            state.ha if is_managed else None,
+            jobs=state.jobs_of(guest.vmid),
+            rules=state.rules_of(guest.sid) if is_managed else (),
+        )
+        request = fit_request(request, guest, None, managed=is_managed)
+        around = MoveContext(state, seen, judge=judge, is_only_move=True)
+        choice = judge_targets(request, around, state, evidence, choose_mode(guest, "auto", guest.running))
+        if choice.is_blocked:
+            raise choice.refusal()
+        facts, findings = choice.best
+        check_sync_and_storage_rights(session, request, facts)
+        require_none_left_off(session, [guest] if facts.shutdown is not None else [])
+        self._refuse_unsure_space(findings)
+        self.findings += findings
+
+        self.state = with_guest(state, state_after_migration(facts, self.config))
+        route = Route(state, guest.node, facts.target.name, live=facts.live)
+        for volume in facts.volumes:
+            self.state = with_space_taken(self.state, volume.to, facts.target.name, route.space(volume).least)
+        return JudgedStep(step, guest.node, expected_cost(facts))
+
+    def _change_jobs(self, step: Step, _has_failover: bool) -> JudgedStep:
+        guest, nodes = self.guest, {node.name: node for node in self.state.nodes}
+        request = self.request.for_jobs(guest.vmid, guest.node, step, self.plan.layout)
+        replicas, remove = (request.nodes or (), ()) if request.present else ((), step.nodes)
+        draft = plan_guest_jobs(guest, replicas, self.state.jobs_of(guest.vmid), request.settings, nodes, remove=remove)
+        if replicated_disks(self.plan.state, guest.vmid) and any(
+            job.target in self.plan.replicas for job in draft.created
+        ):
+            # What that node has of the guest goes with its present job.
+            request = replace(request, repair=True)
+        todo = check_jobs(self.session, self.plan.seen, request, draft, self.state)
+        self.warnings += todo.gaps
+        for target in todo.first_copies:
+            if target not in self.plan.replicas or request.repair:
+                self._refuse_unsure_space(check_first_copy(self.state, guest, target, {}))
+
+        cost = cost_of_copies(self.state, guest, [todo.after[job.id] for job in todo.wanted if not job.last_sync])
+        now = self.state.collected_at or 1
+        jobs = [
+            replace(job, last_sync=now, fail_count=0, seen=True) if job.target in todo.targets else job
+            for job in todo.after.values()
+        ]
+        jobs += [replace(job, removing="full") for job in todo.superfluous if todo.missing_for_removal(job, "full")]
+        self.state = with_guest(self.state, replace(self.own_state, replication_jobs=tuple(jobs)))
+        is_idle = request.present and not todo.changes and not step.retries and all(map(todo.proven, todo.wanted))
+        return JudgedStep(step, guest.node, cost, changes=not is_idle)
+
+    def _set_rule(self, step: Step, _has_failover: bool) -> JudgedStep:
+        state, guest = self.state, self.guest
+        require_privileges(recent_rights(self.session), HA_USES["create"], f"to write the HA rule of {guest.label}")
+        as_group = any(rule.group for rule in state.ha_rules)
+        change = plan_rule_change(guest.sid, step.nodes, state.ha_rules, as_group=as_group)
+        rules = tuple(rules_after(change, state.ha_rules).values())
+        for proposal in change.proposals:
+            self._refuse(RULE_IS_WRITTEN.judge(RuleChange(proposal.as_rule(), rules, len(state.nodes))))
+        # Its partners inherit the rule.
+        self._refuse(list(wrong_choices_by_rules(state, _partners(state, state.guests, guest), rules)))
+        self.state = replace(state, ha_rules=rules)
+        return JudgedStep(step, guest.node, Cost())
+
+
+def rehearse(session: Session, request: LayoutRequest, plan: LayoutPlan, *, starts: bool) -> Rehearsal:
+    """Judge the steps of a plan.
+
+    :param starts: whether the guest is off, and is started before the first step.
+    :raises MobilityError: the layout is refused.
+    """
+    state = _read_state(session, plan)
+    rehearsal = Rehearsal(session, request, plan, state)
+    if starts:
+        running = replace(rehearsal.guest, status="running")
+        rehearsal.state = with_guest(state, replace(rehearsal.own_state, guests=(running,)))
+    rehearsal.judge()
+    return rehearsal
+
+
+def _read_state(session: Session, plan: LayoutPlan) -> ClusterState:
+    """Read what the checks of the steps need."""
+    guest, seen = plan.guest, plan.seen
+    vmids = frozenset(item.vmid for item in (guest, *_partners(plan.state, seen.guests, guest)))
+    nodes = sorted(name for name in {guest.node, *plan.layout.holders, *plan.replicas} if seen.node(name))
+    if any(step.action is Action.MIGRATE for step in plan.steps):
+        state = snapshot_for_moves(session, seen, vmids, nodes, timed=True)
+    else:
+        parts = PARTS | {"ha", "replication"} if guest.managed else PARTS | {"replication"}
+        wanted = SnapshotParts(parts, Selector(vmids), nodes=frozenset(nodes), space=True)
+        state = collect_snapshot(session, wanted, seen)
+    if state.config(guest.vmid) is None:
+        state = replace(state, guest_configs=(*state.guest_configs, plan.config))
+    others = (job for job in state.replication_jobs if job.guest != guest.vmid)
+    return replace(state, replication_jobs=(*others, *plan.state.replication_jobs))
+
+
+def _partners(state: ClusterState, guests: Collection[Guest], guest: Guest) -> list[Guest]:
+    """Return the other guests that HA keeps together with this one."""
+    sids = partner_groups(state.ha_rules).get(guest.sid, frozenset()) - {guest.sid}
+    return [item for item in guests if item.sid in sids]
+
+
+def _would_survive(state: ClusterState) -> bool:
+    """Return whether HA has another node with the disks of the one guest of a state."""
+    return bool(state.guests[0].managed and nodes_with_disks(state, copied_replicas(state)))

@@ -1,0 +1,98 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The options of ``guest_layout``, and the request that each of its steps makes of an operation."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from typing import Any
+
+from ...api.connection import Connection
+from ...api.errors import Invalid
+from ...checks.failover import FAILOVER_LOST
+from ...checks.judge import disk_kinds, move_kinds
+from ...planning.layout.steps import Action, Step
+from ...planning.layout.wish import FOR_MIGRATION, Layout, Wish
+from ...planning.placement.policy import Policy
+from ..common_options import build_request, check_minimum, parse_accept, unique_names
+from ..move import request as move_request
+from ..move.policy import parse_move_policy
+from ..replication.request import ReplicationRequest, parse_job_settings
+from ..storage.request import DiskRequest
+
+
+@dataclass(frozen=True, slots=True)
+class LayoutRequest:
+    """The options of ``guest_layout``.
+
+    :ivar options: those that the operations take as they are: ``allow_stop``, ``timeout`` and ``placement``.
+    """
+
+    guest: str
+    wish: Wish
+    accept: frozenset[str]
+    options: Mapping[str, Any]
+
+    @property
+    def accept_in_steps(self) -> frozenset[str]:
+        """The failover is judged at the end of all steps, and not by each."""
+        return self.accept | {FAILOVER_LOST.id}
+
+    def for_disks(self, vmid: int, step: Step) -> DiskRequest:
+        return build_request(
+            DiskRequest,
+            self.options,
+            guest=str(vmid),
+            storage=step.storage,
+            disks=step.disks,
+            delete=True,
+            awaits_jobs=bool(step.nodes),
+            accept=self.accept_in_steps,
+        )
+
+    def for_migration(self, vmid: int, step: Step, connection: Connection) -> tuple[move_request.MoveRequest, Policy]:
+        options = {**self.options, "target": step.nodes, "target_storage": step.storage or None}
+        request = move_request.from_options(options, connection)
+        policy = parse_move_policy(options, parallel_in_all=True)
+        policy = replace(policy, judge=replace(policy.judge, accept=self.accept_in_steps))
+        return replace(request, guest=str(vmid), accept=self.accept_in_steps), policy
+
+    def for_jobs(self, vmid: int, node: str, step: Step, layout: Layout) -> ReplicationRequest:
+        """:param node: where the guest is at this step."""
+        request = build_request(ReplicationRequest, self.options, guest=str(vmid), accept=self.accept, judges_ha=False)
+        if step.action is Action.REMOVE_REPLICAS:
+            return replace(request, nodes=step.nodes, present=False)
+        settings = layout.settings
+        if not layout.names_replicas and step.nodes == (layout.node,) and node not in layout.replicas:
+            settings = replace(settings, comment=FOR_MIGRATION)
+        return replace(
+            request,
+            nodes=(node, *step.nodes),
+            keeps_others=True,
+            settings=settings,
+            wait_for_sync=True,
+            sync_now=step.retries,
+        )
+
+
+def from_options(options: Mapping[str, Any]) -> LayoutRequest:
+    """Validate the options of ``guest_layout``, and return them as a request.
+
+    :raises Invalid: an option has a value that cannot be right.
+    """
+    names = {name: str(options[name]).strip() for name in ("guest", "node", "storage") if options[name] is not None}
+    for name, value in names.items():
+        if not value:
+            raise Invalid(f"{name} is empty. Set it to a {name}{'' if name == 'guest' else ', or omit it'}.")
+    replicas = None if options["replicas"] is None else unique_names(options["replicas"])
+    if options["replicas"] and not replicas:
+        raise Invalid("replicas has an empty name. List the nodes, or ask for no replica with replicas: [].")
+    check_minimum(options, timeout=0)
+    settings = parse_job_settings(options)
+    return LayoutRequest(
+        names["guest"],
+        Wish(names.get("node"), names.get("storage"), replicas, settings.schedule, settings.rate),
+        accept=parse_accept(options, [*move_kinds(), *disk_kinds()]),
+        options={name: options[name] for name in ("allow_stop", "timeout", "placement")},
+    )

@@ -1,0 +1,218 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""``guest_layout`` from start to end: finish earlier work, plan, judge all steps, take them, and look again."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from ...api.errors import Conflict, MobilityError, TaskFailed
+from ...api.session import Session
+from ...checks.finding import Finding
+from ...checks.layout import check_rule_fits_replicas
+from ...common.quantity import join_with_and
+from ...model.cluster.resources import Guest
+from ...model.state import ClusterState
+from ...planning.layout.outlook import JudgedStep
+from ...planning.layout.rule import node_rule_of, plan_rule_change
+from ...planning.layout.steps import Action, Step
+from ...work.report import Report, Row
+from ..changes import warnings_of
+from ..executor.migrate import ChosenGuests, migrate
+from ..locate import find_guest, read_resources
+from ..move.in_progress import find_move
+from ..replication import job
+from ..replication.ha_rules import read_ha, write_rules
+from ..storage import move_disk
+from ..storage.shutdown import plan_pending_restart
+from .earlier_work import await_moves, require_no_unfinished_work
+from .read import LayoutPlan, read_plan
+from .rehearsal import rehearse
+from .request import LayoutRequest
+
+Result = dict[str, Any]
+
+
+def run(session: Session, request: LayoutRequest, report: Report, *, check: bool = False) -> Result:
+    """Give a guest its node, storage and replicas, and return the module's result.
+
+    :raises MobilityError: the layout is refused, and nothing was changed; or a step has failed.
+    """
+    return _LayoutRun(session, request, report, check).result()
+
+
+@dataclass(slots=True)
+class _Progress(Report):
+    """Shows the progress of a step. Its findings and its own plan have been shown with those of all steps."""
+
+    report: Report
+
+    def show(self, rows: Iterable[Row]) -> None:
+        self.report.show(row for row in rows if row["state"] != "planned")
+
+
+@dataclass(slots=True)
+class _LayoutRun:
+    """One call of the module.
+
+    :ivar changed: whether an operation has changed something, or in check mode would.
+    """
+
+    session: Session
+    request: LayoutRequest
+    report: Report
+    check: bool
+    changed: bool = False
+    warnings: list[str] = field(default_factory=list)
+
+    def result(self) -> Result:
+        plan = self._read_plan()
+        starts = self._is_left_off(plan)
+        if plan.steps or starts:
+            require_no_unfinished_work(self.session, plan.guest)
+            plan = self._finish_earlier_work(plan)
+            starts = self._is_left_off(plan)
+        elif plan.guest.status != "running" and self.request.wish.node:
+            # An interrupted migration may have left it off or paused.
+            self._migrate(plan.guest, Step(Action.MIGRATE, (plan.guest.node,)))
+        if starts:
+            self._move_disks(plan.guest, Step(Action.MOVE_DISKS, storage=str(plan.layout.storage)))
+            plan = plan if self.check else self._read_plan()
+        if not plan.steps:
+            self.warnings += warnings_of(list(check_rule_fits_replicas(plan.state)))
+            return self._values(plan, plan.state, [], [])
+
+        rehearsal = rehearse(self.session, self.request, plan, starts=starts and self.check)
+        self.report.findings(found.as_dict() for found in rehearsal.findings)
+        for judged in rehearsal.steps:
+            if judged.changes:
+                self.report.say(f"  {plan.guest.label}  {judged.line}")
+        if self.check:
+            self.changed |= any(judged.changes for judged in rehearsal.steps)
+            self.warnings += rehearsal.warnings
+            self._report_on_jobs(plan, rehearsal.steps)
+            return self._values(plan, rehearsal.own_state, rehearsal.steps, rehearsal.findings)
+        for number, judged in enumerate(rehearsal.steps):
+            self._take_or_explain(plan, judged, rehearsal.steps[number + 1 :])
+        return self._values(plan, self._read_end(), rehearsal.steps, rehearsal.findings)
+
+    def _read_plan(self) -> LayoutPlan:
+        """Read the guest and plan its steps, after a migration that is in progress."""
+        seen = read_resources(self.session)
+        guest, moving = find_move(self.session, find_guest(seen, self.request.guest))
+        if moving is not None:
+            self._migrate(guest, Step(Action.MIGRATE, (self.request.wish.node or moving.target,)))
+            seen = read_resources(self.session)
+        plan = read_plan(self.session, seen, self.request.guest, self.request.wish)
+        # What follows a migration in progress cannot be judged before its end.
+        return replace(plan, steps=[]) if moving is not None and self.check else plan
+
+    def _finish_earlier_work(self, plan: LayoutPlan) -> LayoutPlan:
+        timeout = self.request.for_disks(plan.guest.vmid, Step(Action.MOVE_DISKS)).timeout
+        has_waited = not self.check and await_moves(self.session, plan.guest, timeout)
+        return self._read_plan() if has_waited else plan
+
+    def _is_left_off(self, plan: LayoutPlan) -> bool:
+        """Return whether a run has shut the guest down, has moved its disks, and has not started it."""
+        storage = plan.layout.storage
+        has_disks_to_move = any(step.storage for step in plan.steps)
+        if storage is None or has_disks_to_move or not self.request.options["allow_stop"]:
+            return False
+        request = self.request.for_disks(plan.guest.vmid, Step(Action.MOVE_DISKS, storage=storage))
+        return plan_pending_restart(self.session, plan.guest, plan.config, request) is not None
+
+    def _report_on_jobs(self, plan: LayoutPlan, steps: list[JudgedStep]) -> None:
+        """In check mode, have ``replication_job`` say what it finds of jobs that need no change."""
+        if steps[0].step.action is Action.REPLICATE and not steps[0].changes:
+            self._take(plan, steps[0])
+
+    # ------------------------------------------------ steps
+
+    def _take_or_explain(self, plan: LayoutPlan, judged: JudgedStep, later: list[JudgedStep]) -> None:
+        try:
+            self._take(plan, judged)
+        except MobilityError as error:
+            if later:
+                left = "; ".join(item.what for item in later)
+                error.message += f" These steps are left for the next run: {left}."
+            self.session.written.warnings += self.warnings
+            raise
+
+    def _take(self, plan: LayoutPlan, judged: JudgedStep) -> None:
+        step, guest = judged.step, plan.guest
+        if step.action is Action.MOVE_DISKS:
+            self._move_disks(guest, step)
+        elif step.action is Action.MIGRATE:
+            self._migrate(guest, step)
+        elif step.action is Action.SET_RULE:
+            self._set_rule(guest, step)
+        else:
+            request = self.request.for_jobs(guest.vmid, judged.node, step, plan.layout)
+            self._note(job.run(self.session, request, _Progress(self.report), check=self.check))
+
+    def _move_disks(self, guest: Guest, step: Step) -> None:
+        request = self.request.for_disks(guest.vmid, step)
+        self._note(move_disk.run(self.session, request, _Progress(self.report), check=self.check))
+
+    def _migrate(self, guest: Guest, step: Step) -> None:
+        request, policy = self.request.for_migration(guest.vmid, step, self.session.connection)
+        one = ChosenGuests([request.guest], names_one_guest=True)
+        self._note(migrate(self.session, one, request, policy, _Progress(self.report), check=self.check, wait=True))
+
+    def _set_rule(self, guest: Guest, step: Step) -> None:
+        ha = read_ha(self.session)
+        write_rules(self.session, plan_rule_change(guest.sid, step.nodes, ha.rules, as_group=ha.kind == "group"), ha)
+        self.changed = True
+
+    def _note(self, result: Mapping[str, Any]) -> None:
+        self.changed |= result["changed"]
+        self.warnings += result["warnings"]
+        if result.get("failed"):
+            raise TaskFailed(result["msg"], changed=self.changed)
+
+    # ------------------------------------------------ the result
+
+    def _read_end(self) -> ClusterState:
+        """Look at the guest once more.
+
+        :raises Conflict: it does not have its layout, because somebody else has changed it too.
+        """
+        end = self._read_plan()
+        # A job that has failed less than three times is a warning, as in replication_job.
+        lacking = [name for name in end.layout.replicas if name not in end.replicas or not end.replicas[name].presumed]
+        if any(step.action is not Action.REPLICATE for step in end.steps) or (lacking and end.layout.names_replicas):
+            left = join_with_and([JudgedStep(step, end.guest.node).what for step in end.steps])
+            raise Conflict(
+                f"{end.guest.label} has changed during the task, which would now have to {left}. Run this again.",
+                guest=end.guest.vmid,
+                changed=self.changed,
+            )
+        return end.state
+
+    def _values(self, plan: LayoutPlan, end: ClusterState, steps: list[JudgedStep], findings: list[Finding]) -> Result:
+        before, after = _describe(plan.state), _describe(end)
+        changing = [judged for judged in steps if judged.changes]
+        guest = plan.guest
+        return {
+            "changed": self.changed,
+            "guest": {"vmid": guest.vmid, "type": guest.type, "name": guest.name},
+            **after,
+            "steps": [judged.as_dict() for judged in changing],
+            "findings": [found.as_dict() for found in findings],
+            "warnings": list(dict.fromkeys(self.warnings)),
+            "diff": {"before": before, "after": after, "prepared": "\n".join(judged.line for judged in changing)},
+        }
+
+
+def _describe(state: ClusterState) -> Result:
+    """Return the layout that the one guest of a state has."""
+    (guest,), (config,) = state.guests, state.guest_configs
+    rule = node_rule_of(state, guest)
+    return {
+        "node": guest.node,
+        "disks": {disk.key: disk.storage for disk in config.disks if disk.attached and disk.storage},
+        "replicas": sorted(state.replicas_of(guest)),
+        "ha_nodes": sorted(rule.nodes) if rule is not None and rule.positive else [],
+    }

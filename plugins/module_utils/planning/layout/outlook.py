@@ -1,0 +1,87 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What the steps of a layout cost, and the lines that show them."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from ...common.quantity import format_duration, format_size, join_with_and, singular_or_plural
+from ...model.cluster.resources import Guest
+from ...model.cluster.thresholds import Thresholds
+from ...model.replication.jobs import ReplicationJob
+from ...model.state import ClusterState
+from ...model.verdicts.replica import replicated_disks
+from ..placement.cost import Cost
+from ..placement.estimate import Rates
+from .steps import Action, Step
+
+_UNTIL_A_RUN_S = 60.0
+"""Runs of jobs start at full minutes."""
+
+
+@dataclass(frozen=True, slots=True)
+class JudgedStep:
+    """A step that has passed its checks.
+
+    :ivar node: where the guest is before the step.
+    :ivar exposed_s: how long HA cannot recover the guest during this step, although it could at the start.
+    :ivar changes: whether the step changes something. Otherwise it only waits for jobs, or reports on them.
+    """
+
+    step: Step
+    node: str
+    cost: Cost = field(default_factory=Cost)
+    exposed_s: float = 0.0
+    changes: bool = True
+
+    @property
+    def what(self) -> str:
+        step = self.step
+        nodes = join_with_and(step.nodes) if step.nodes else ""
+        match step.action:
+            case Action.MOVE_DISKS:
+                sources = singular_or_plural(step.disks, "its source", "their sources")
+                return f"move {join_with_and(step.disks)} to {step.storage}, and delete {sources}"
+            case Action.MIGRATE:
+                return f"migrate from {self.node} to {nodes}" + (f", onto {step.storage}" if step.storage else "")
+            case Action.REPLICATE:
+                return f"run the failing replication to {nodes}" if step.retries else f"replicate to {nodes}"
+            case Action.REMOVE_REPLICAS:
+                return f"delete the {singular_or_plural(step.nodes, 'replica', 'replicas')} on {nodes}"
+        return f"restrict HA to {nodes}" if step.nodes else "remove its HA rule"
+
+    @property
+    def line(self) -> str:
+        """The step with its data, time and downtime."""
+        cost, parts = self.cost, []
+        if cost.seconds:
+            parts += [format_size(cost.bytes), f"about {format_duration(cost.seconds)}"]
+        if cost.downtime_s:
+            parts.append(f"down for about {format_duration(cost.downtime_s)}")
+        if self.exposed_s:
+            parts.append(f"no failover for about {format_duration(self.exposed_s)}")
+        return f"{self.what}: {', '.join(parts)}" if parts else self.what
+
+    def as_dict(self) -> dict[str, Any]:
+        return {
+            "action": self.step.action.value,
+            "what": self.what,
+            "bytes": self.cost.bytes,
+            "duration_s": round(self.cost.seconds),
+            "downtime_s": round(self.cost.downtime_s),
+            "no_failover_s": round(self.exposed_s),
+        }
+
+
+def cost_of_copies(state: ClusterState, guest: Guest, jobs: Sequence[ReplicationJob]) -> Cost:
+    """Return the cost of a first copy by each of these jobs. A node runs its jobs one after the other."""
+    config = state.config(guest.vmid)
+    if not jobs or config is None:
+        return Cost()
+    size = sum(config.used.get(disk.key, disk.size or 0) for disk in replicated_disks(state, guest.vmid))
+    link = Rates.of(state, Thresholds()).rate
+    seconds = sum(size / min(link, job.rate * 1e6 if job.rate else link) for job in jobs)
+    return Cost(size * len(jobs), _UNTIL_A_RUN_S + seconds)

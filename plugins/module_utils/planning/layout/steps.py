@@ -1,0 +1,229 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The steps that give a guest its layout, in their order. Whether they are possible is not judged here.
+
+The order is: gain first, then move, and give up last. HA's rule only names nodes that have the guest's disks, except
+before the guest leaves shared storage, where no such order exists.
+"""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Collection, Iterable
+from dataclasses import dataclass
+
+from ...common.propstring import natural_sort_key
+from ...model.cluster.resources import Guest
+from ...model.guests.guest_config import GuestConfig
+from ...model.state import ClusterState
+from ...model.storage.storage_types import ZFS
+from ...model.storage.storages import Storage
+from .rule import node_rule_of
+from .wish import Layout
+
+
+class Action(enum.Enum):
+    MOVE_DISKS = "move_disks"
+    MIGRATE = "migrate"
+    REPLICATE = "replicate"
+    REMOVE_REPLICAS = "remove_replicas"
+    SET_RULE = "set_rule"
+
+
+@dataclass(frozen=True, slots=True)
+class Step:
+    """One operation on the guest.
+
+    :ivar nodes: the target of a migration, the targets of the jobs that run or go, or the nodes of the HA rule. A rule
+        without nodes is dropped.
+    :ivar storage: where the disks go. For a migration, it is empty unless the local disks change their storage.
+    :ivar disks: the keys of the disks that are moved.
+    :ivar retries: whether the jobs have failed, and have to show that they work before anything depends on them.
+    """
+
+    action: Action
+    nodes: tuple[str, ...] = ()
+    storage: str = ""
+    disks: tuple[str, ...] = ()
+    retries: bool = False
+
+
+def plan_steps(
+    state: ClusterState, guest: Guest, config: GuestConfig, layout: Layout, proven: Collection[str]
+) -> list[Step]:
+    """Return the steps from the guest as it is to its layout; none if it has that.
+
+    :param proven: the nodes whose replicas are seen to be complete.
+    """
+    order = _Order(state, guest, config, layout, proven)
+    order.retry_failing_jobs()
+    if order.migrates_first:
+        order.migrate()
+        order.move_disks()
+    else:
+        order.move_disks()
+        order.migrate()
+    order.finish_replicas()
+    return order.steps
+
+
+class _Order:
+    """Collects steps, and keeps track of where the guest, its disks, its jobs and its rule are after them.
+
+    :ivar jobs: the targets of the guest's jobs.
+    :ivar sound: those of them that have a complete replica, and a job that works.
+    :ivar outdated: those whose job does not have the wanted settings.
+    :ivar rule: the nodes of the guest's rule if the collection has written it; empty for any other, or none.
+    """
+
+    def __init__(
+        self, state: ClusterState, guest: Guest, config: GuestConfig, layout: Layout, proven: Collection[str]
+    ) -> None:
+        self.steps: list[Step] = []
+        self.state = state
+        self.layout = layout
+        self.target = state.storage(layout.storage or "")
+        self.node = guest.node
+        self.disks = {disk.key: disk.storage for disk in config.disks if disk.attached and disk.storage is not None}
+
+        # Nothing speeds up the removal of a job whose target is offline.
+        jobs = [job for job in state.jobs_of(guest.vmid) if not (job.removing and job.target in state.offline)]
+        self.jobs = {job.target for job in jobs}
+        self.failing = {job.target for job in jobs if job.fail_count and not (job.disabled or job.removing)}
+        self.sound = {job.target for job in jobs if job.target in proven and not (job.fail_count or job.removing)}
+        self.outdated = {job.target for job in jobs if layout.settings.applied(job) != job}
+        self.disabled = {job.target for job in jobs if job.disabled or job.removing}
+
+        rule = node_rule_of(state, guest)
+        is_ours = rule is not None and rule.is_for_replicas and guest.sid in rule.sids
+        self.rule = frozenset(rule.nodes) if rule is not None and is_ours else frozenset()
+        self.is_rule_strict = rule is not None and rule.strict
+        self.may_write_rule = guest.managed and (is_ours or (rule is None and layout.names_replicas))
+
+    # ------------------------------------------------ what is
+
+    @property
+    def local(self) -> list[Storage]:
+        """The local storages that have disks of the guest."""
+        storages = filter(None, map(self.state.storage, sorted(set(self.disks.values()))))
+        return [storage for storage in storages if not storage.shared]
+
+    @property
+    def moving(self) -> tuple[str, ...]:
+        """The disks that have yet to move."""
+        return tuple(key for key, storage in self.disks.items() if self.layout.storage not in (None, storage))
+
+    @property
+    def migrates_first(self) -> bool:
+        """Shared disks migrate for free, and a storage of the new node alone can only be reached from there."""
+        return not self.local or (self.target is not None and not self.target.on(self.node))
+
+    # ------------------------------------------------ the phases
+
+    def retry_failing_jobs(self) -> None:
+        needed = self.layout.holders if self.layout.replicas else frozenset()
+        has_moves = bool(self.moving) or self.node != self.layout.node
+        if has_moves and self.local and (failing := self.failing & needed):
+            self._replicate(failing, retries=True)
+
+    def move_disks(self) -> None:
+        keys, target = self.moving, self.target
+        if not keys or target is None:
+            return
+        if not target.shared:
+            self._remove(self.jobs - self._jobs_to_keep_on(target))
+        if self.layout.replicas and not self.local:
+            self._restrict(self.layout.holders)
+        copying = set() if target.shared else self.jobs - self.disabled
+        self.steps.append(Step(Action.MOVE_DISKS, _sorted(copying), storage=target.id, disks=keys))
+        self.disks |= dict.fromkeys(keys, target.id)
+        self.sound = copying
+
+    def migrate(self) -> None:
+        node = self.layout.node
+        if self.node == node:
+            return
+        mapped = ""
+        if not self.local:
+            self._leave_shared()
+        elif self.moving and not all(storage.on(node) for storage in self.local):
+            mapped = str(self.layout.storage)
+            self._remove(self.jobs)
+            local = {storage.id for storage in self.local}
+            self.disks = {key: mapped if storage in local else storage for key, storage in self.disks.items()}
+        elif self._migrates_to_a_replica():
+            self._replicate({node} - self.sound)
+        else:
+            self._remove(self.jobs)
+        if self.jobs:
+            self._restrict({self.node, *self.sound})
+        elif self.rule:
+            self._restrict(self.rule | {node})
+        self.steps.append(Step(Action.MIGRATE, (node,), storage=mapped))
+        for targets in (self.jobs, self.sound, self.outdated, self.disabled):
+            if node in targets:
+                # A migration to a replica reverses its job.
+                targets.remove(node)
+                targets.add(self.node)
+        self.node = node
+
+    def finish_replicas(self) -> None:
+        replicas = self.layout.replicas
+        resting = set() if self.layout.names_replicas else self.disabled
+        self._replicate((replicas - self.sound - resting) | (replicas & self.outdated))
+        if replicas and self.layout.names_replicas:
+            self._restrict(self.layout.holders)
+        elif self.layout.names_replicas:
+            self._restrict(())
+        self._remove(self.jobs - replicas)
+
+    # ------------------------------------------------ their parts
+
+    def _jobs_to_keep_on(self, storage: Storage) -> set[str]:
+        """Return the jobs that copy the moved disks. Unwanted ones only stay while the guest has no other replica."""
+        if not self.layout.replicas or storage.type != ZFS:
+            return set()
+        able = {name for name in self.jobs if storage.on(name) and name not in self.state.offline}
+        wanted = self.jobs & self.layout.holders
+        return wanted if wanted & self.sound else wanted | (able & self.sound)
+
+    def _leave_shared(self) -> None:
+        """Jobs of such a guest copy nothing, but Proxmox VE only lets it migrate live to their targets."""
+        if self.layout.names_replicas and not self.layout.replicas:
+            self._restrict(())
+        self._remove(self.jobs)
+
+    def _migrates_to_a_replica(self) -> bool:
+        """Return whether the guest migrates by way of a replica on its new node, which needs only the changes."""
+        if not self.layout.replicas:
+            return self.layout.node in self.sound
+        return bool(self.jobs) or (not self.moving and all(storage.type == ZFS for storage in self.local))
+
+    def _replicate(self, nodes: Collection[str], *, retries: bool = False) -> None:
+        if nodes:
+            self.steps.append(Step(Action.REPLICATE, _sorted(nodes), retries=retries))
+            self.jobs.update(nodes)
+            self.sound.update(nodes)
+            self.outdated.difference_update(nodes)
+            self.disabled.difference_update(nodes)
+
+    def _remove(self, nodes: Iterable[str]) -> None:
+        going = _sorted(nodes)
+        if not going:
+            return
+        self.jobs.difference_update(going)
+        self.sound.difference_update(going)
+        if self.local and self.sound and not (self.rule and self.rule.isdisjoint(going)):
+            self._restrict({self.node, *self.sound})
+        self.steps.append(Step(Action.REMOVE_REPLICAS, going))
+
+    def _restrict(self, nodes: Collection[str]) -> None:
+        is_so = self.rule == frozenset(nodes) and (self.is_rule_strict or not nodes)
+        if self.may_write_rule and not is_so:
+            self.steps.append(Step(Action.SET_RULE, _sorted(nodes)))
+            self.rule = frozenset(nodes)
+            self.is_rule_strict = True
+
+
+def _sorted(nodes: Iterable[str]) -> tuple[str, ...]:
+    return tuple(sorted(nodes, key=natural_sort_key))

@@ -1,0 +1,162 @@
+#!/usr/bin/python
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+# GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
+"""A guest is on its node and its storage, with its replicas."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: guest_layout
+short_description: Give a guest its node, storage and replicas
+version_added: 2.1.0
+description:
+  - Deletes the source of each disk that it moves, and each replica that is no longer wanted.
+  - Makes sure that a guest is on a node, that its disks are on a storage, and that other nodes have replicas. What is
+    left out stays as it is.
+  - Takes the steps of M(pve.mobility.migrate), M(pve.mobility.move_disk) and M(pve.mobility.replication_job) in a safe
+    order. It checks all steps before the first, each as the earlier ones leave the cluster.
+  - With O(replicas), an HA-managed guest gets a strict node affinity rule for the nodes with its data. The module only
+    changes rules whose names begin with C(replicas-). If another rule contradicts the layout, the task is refused.
+  - After its disks have moved to ZFS, an HA-managed guest has no failover until they are copied. The step says for how
+    long.
+  - After an interruption, run the same task again to resume. While a drain, an upgrade or a recovery is unfinished, the
+    module changes no guest.
+notes:
+  - "Privileges: those of the steps that it takes. The features C(everyday) and C(ha) have all of them."
+  - A container restarts when it migrates.
+  - A guest that shares its HA rule with others leaves that rule just before it gets its own, because Proxmox VE allows
+    only one. From then on, its rule is changed in place.
+  - If a guest has its layout, this costs five requests, plus one each for HA, for O(allow_stop) and for each replica.
+extends_documentation_fragment:
+  - pve.mobility.api
+  - pve.mobility.attributes
+  - pve.mobility.policy.placement
+attributes:
+  diff_mode:
+    details:
+      - Shows the layout before and after, and the steps with their data and downtime.
+options:
+  guest:
+    description: ID (VMID) of the guest, or its name if that is unique in the cluster.
+    type: str
+    required: true
+  node:
+    description: The node that the guest is on.
+    type: str
+  storage:
+    description: The storage of all its disks, including the EFI disk, TPM state and cloud-init drive.
+    type: str
+  replicas:
+    description:
+      - The other nodes that keep a replica; V([]) for none. The guest's own node may be in the list too.
+      - Disabled jobs to these nodes are enabled, and a job that keeps failing fails the task.
+    type: list
+    elements: str
+  schedule:
+    description: When the jobs run, as a calendar event such as V(*/5). By default, new jobs run every 15 minutes.
+    type: str
+  rate:
+    description: Bandwidth limit of each job in MB/s, or with a unit; V(0) means no limit.
+    type: str
+  allow_stop:
+    description: Whether the guest may be shut down to move its disks, and started again. Containers need that.
+    type: bool
+    default: false
+  accept:
+    description: IDs of blocking findings to accept.
+    type: list
+    elements: str
+    default: []
+  timeout:
+    description:
+      - Maximum time for each step in seconds; V(0) means no limit.
+      - By default, each step has that of its module.
+    type: str
+seealso:
+  - module: pve.mobility.migrate
+  - module: pve.mobility.move_disk
+  - module: pve.mobility.replication_job
+"""
+
+EXAMPLES = r"""
+- name: Keep the mail server on pve2, on ZFS, with a replica on pve1
+  pve.mobility.guest_layout:
+    guest: mail
+    node: pve2
+    storage: tank
+    replicas: [pve1]
+
+- name: Put it on Ceph, where it needs no replica
+  pve.mobility.guest_layout:
+    guest: mail
+    storage: ceph-ssd
+    replicas: []
+"""
+
+RETURN = r"""
+guest: {description: The guest., returned: success, type: dict, sample: {vmid: 102, type: qemu, name: mail}}
+node: {description: The node it is on., returned: success, type: str, sample: pve2}
+disks: {description: The storage of each disk., returned: success, type: dict, sample: {scsi0: tank}}
+replicas: {description: The other nodes with a replica., returned: success, type: list, elements: str, sample: [pve1]}
+ha_nodes:
+  description: The nodes of its HA node affinity rule; empty without one.
+  returned: success
+  type: list
+  elements: str
+  sample: [pve1, pve2]
+steps:
+  description: The steps in their order, with their expected cost.
+  returned: success
+  type: list
+  elements: dict
+  contains:
+    action:
+      description: One of V(move_disks), V(migrate), V(replicate), V(remove_replicas) and V(set_rule).
+      type: str
+      sample: replicate
+    what: {description: The step in words., type: str, sample: replicate to pve1}
+    bytes: {description: The data that it copies., type: int, sample: 34359738368}
+    duration_s: {description: Its duration in seconds., type: int, sample: 360}
+    downtime_s: {description: How long the guest is down., type: int, sample: 0}
+    no_failover_s: {description: How long the step takes its failover away., type: int, sample: 0}
+findings: {description: The findings of the checks., returned: always, type: list, elements: dict, sample: []}
+warnings: {description: Warnings of the steps., returned: when there are some, type: list, elements: str, sample: []}
+failure:
+  description: Why the task has failed, with what the module of the step returns then.
+  returned: failure
+  type: dict
+  contains:
+    kind: {description: The kind of failure., type: str, sample: blocked}
+"""
+
+from functools import partial
+from typing import Any
+
+from ..module_utils.argument_spec import spec
+from ..module_utils.execution.layout.request import from_options
+from ..module_utils.execution.layout.run import run
+from ..module_utils.execution.power.left_off import remembering_left_off
+from ..module_utils.surface import Call, main
+
+SPEC = spec(
+    guest={"type": "str", "required": True},
+    node={"type": "str"},
+    storage={"type": "str"},
+    replicas={"type": "list", "elements": "str"},
+    schedule={"type": "str"},
+    rate={"type": "str"},
+    allow_stop={"type": "bool", "default": False},
+    accept={"type": "list", "elements": "str", "default": []},
+    placement={"type": "raw"},
+    timeout={"type": "str"},
+)
+
+
+def work(call: Call) -> dict[str, Any]:
+    request = from_options(call.params)
+    return remembering_left_off(call.session, partial(run, call.session, request, call.report, check=call.check))
+
+
+if __name__ == "__main__":
+    main(SPEC, work)
