@@ -15,7 +15,7 @@ from tools.area import CHECKOUT
 
 INTERNAL = "Internal - "
 """Begins the short description of a module that only the playbooks and roles call."""
-CORE_MODULES = ("migrate", "move_disk", "replication_job", "preflight")
+CORE_MODULES = ("migrate", "move_disk", "replication_job", "guest_layout", "preflight")
 CORE_ROLES = ("rolling_upgrade", "zfs_storage", "migration_network")
 _SECTION = re.compile(r"(?<=<!-- Written by python -m tools\.contents -->\n).*?(?=<!-- end -->)", re.DOTALL)
 

@@ -11,6 +11,7 @@ sections:
       - {ref: first_migration, title: "migrate: live migration"}
       - {ref: disks, title: "move_disk: storage migration"}
       - {ref: replication, title: "replication_job: ZFS replication"}
+      - {ref: layout, title: "guest_layout: all three in one task"}
       - {ref: preflight, title: "preflight"}
       - {ref: rolling_upgrade, title: "rolling_upgrade"}
       - {ref: standards, title: "zfs_storage"}

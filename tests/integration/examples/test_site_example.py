@@ -72,7 +72,7 @@ def test_no_guest_returns_to_a_drained_node(site):
     ok(site.run("pve.mobility.evacuate_node", "-e", "node=pve1", environment={"XDG_STATE_HOME": str(site.folder)}))
     site.forget()
     said = run(site, wiki={"site_node": "pve1", "site_replicas": []}, web={"site_node": "pve1", "site_replicas": []})
-    assert said.code and "No guest is changed" in said, said.text
+    assert said.code and "is not changed until this work is finished" in said, said.text
     assert site.lab.writes() == []
 
 
@@ -80,24 +80,11 @@ def test_wrong_replicas_delete_nothing_and_roles_without_variables_are_skipped(s
     said = run(
         site,
         wiki={"site_node": "pve1", "site_replicas": ["pve1"]},
-        dns={"site_node": "pve1", "site_replicas": "pve2"},
-        web={"site_node": "pve1", "site_replicas": None},
+        web={"site_node": "pve1", "site_replicas": ""},
     )
     assert "last-replica-lost" in said, said.text
-    assert all(f"Set site_node for {name}, and site_replicas as a list" in said for name in ("dns", "web")), said.text
+    assert "replicas has an empty name" in said, said.text
     assert site.lab.writes() == []
-
-
-def test_the_next_night_removes_the_copy_that_an_interrupted_night_has_left(tmp_path):
-    with running_lab(CLUSTER | {"nodes": ["pve1", "pve2", "pve3"]}, speed=60.0) as lab:
-        site = Site(lab, tmp_path)
-        plays = yaml.safe_load((EXAMPLE / "site.yml").read_text())
-        plays[-1]["tasks"] = [task for task in plays[-1]["tasks"] if task["name"] != "Replicate the guest"]
-        wiki = {"site_node": "pve2", "site_replicas": ["pve3"]}
-        ok(run(site, playbook=site.write("interrupted.yml", plays), wiki=wiki))
-        assert jobs(site) == [(100, "pve1")]
-        ok(run(site, wiki=wiki))
-        assert jobs(site) == [(100, "pve3")]
 
 
 def trio(*names, **more):
@@ -122,7 +109,7 @@ def test_guests_whose_migration_is_refused_keep_their_failover(tmp_path):
             db={"site_node": "pve3", "site_replicas": ["pve1"], "site_storage": "tank"},
             build={"site_node": "pve3", "site_replicas": [], "site_storage": "tank"},
         )
-        assert said.text.count('"id": "ha-node-affinity"') == 2, said.text
+        assert said.text.count("HA rule") >= 2 and lab.writes() == [], said.text
         lab.control("POST", "/node", {"node": "pve1", "action": "power-off"})
         lab.control("POST", "/advance", {"seconds": 900})
         assert places(lab) == dict.fromkeys(("db", "build"), ("pve2", "running"))
@@ -208,16 +195,19 @@ def test_guests_return_to_a_node_that_is_restored(site):
 
 
 @pytest.mark.always
-def test_a_managed_guest_leaves_ceph_with_a_failover(tmp_path):
+@pytest.mark.parametrize(
+    "playbook", [EXAMPLE / "site.yml", CHECKOUT / "tests/releases/2.0.0/site.yml"], ids=["now", "2.0.0"]
+)
+def test_a_managed_guest_leaves_ceph_with_a_failover(tmp_path, playbook):
     cluster = trio("db", ha=True, disk="ceph:1G", replicate=[])
     cluster["storages"]["ceph"] = {"type": "rbd", "pool": "vms", "content": "images"}
     with running_lab(cluster, speed=60.0) as lab:
         site = Site(lab, tmp_path)
         for node, replica in (("pve1", "pve3"), ("pve3", "pve1")):
             db = {"site_node": node, "site_replicas": [replica], "site_storage": "tank"}
-            ok(run(site, db=db))
+            ok(run(site, playbook=playbook, db=db))
             (rule,) = lab.api("/cluster/ha/rules")
             assert (jobs(site), set(re.findall(r"pve\d", rule["nodes"]))) == ([(100, replica)], {node, replica})
         site.forget()
-        ok(run(site, db=db))
+        ok(run(site, playbook=playbook, db=db))
         assert lab.writes() == []

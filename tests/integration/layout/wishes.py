@@ -103,7 +103,9 @@ def _place(rng, names, storages, is_managed):
 
 def _guest(rng, place, is_managed):
     storage = place["storage"]
-    guest = {"node": place["node"], "memory": "512M", "ha": is_managed, "running": is_managed or rng.random() < 0.8}
+    guest = {"node": place["node"], "memory": "512M", "ha": is_managed, "running": rng.random() < 0.85}
+    if is_managed:
+        guest["ha"] = {"state": "started" if guest["running"] else "stopped"}
     second = rng.choice(["", "", f"{storage}:1G", "ceph:1G", f"{storage}:1G,replicate=0"])
     if rng.random() < 0.3:
         guest |= {"type": "ct", "rootfs": f"{storage}:2G"} | ({"mp0": f"{second},mp=/srv"} if second else {})
@@ -122,7 +124,7 @@ def _rule(rng, names, place, guest, release):
     name = "-".join(["replicas", *holders]) if kind == "ours" else "own"
     nodes = holders if kind == "ours" else sorted({*holders, *rng.sample(names, rng.randint(1, len(names)))})
     if release == "8.4":
-        guest["ha"] = {"group": name}
+        guest["ha"]["group"] = name
         return {"groups": {name: {"nodes": nodes, "restricted": True}}}
     sids = [f"{guest.get('type', 'vm')}:{GUEST}", *["vm:101"] * (rng.random() < 0.3)]
     rule = {"type": "node-affinity", "resources": sids, "nodes": nodes, "strict": kind == "ours" or rng.random() < 0.7}
@@ -176,7 +178,7 @@ def unfulfilled(case, lab, before):
     for name in sorted(lab.cluster.nodes.keys() - {node, case.offline}):
         has = set()
         for storage in ("tank", "fast", "thin"):
-            if lab.cluster.storages.enabled(storage, name):
+            if storage in case.cluster["storages"] and lab.cluster.storages.enabled(storage, name):
                 has |= {row["volid"] for row in lab.get(f"/nodes/{name}/storage/{storage}/content", {"vmid": GUEST})}
         if has != (copied if name in targets else set()):
             yield f"{name} has {sorted(has)}"

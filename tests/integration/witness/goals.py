@@ -4,6 +4,7 @@
 
 from pve_lab.guests.drives import drives
 from pve_lab.guests.replication.jobs import jobs
+from pve_lab.ha.rules import all_rules
 from pve_lab.pve.upgrade import boot_kernel
 
 SOURCE, TARGET = "pve1", "pve2"
@@ -62,6 +63,9 @@ def laid_out(vmid, cluster, *, node, storage, replicas):
         yield from replicated_to(name, cluster)
     if not replicas and jobs(cluster):
         yield vmid, "has jobs"
+    allowed = [set(rule.nodes) for rule in all_rules(cluster).values()]
+    if cluster.ha.resources() and allowed != [{node, *replicas}]:
+        yield vmid, f"is allowed on {allowed}"
 
 
 def drained(cluster):

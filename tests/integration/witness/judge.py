@@ -194,6 +194,7 @@ def is_named(harm, status):
 class Judge:
     """Knows how the cluster was before the work.
 
+    :ivar wished: what the command was asked to change, such as a rule. Its goal says how that has to end.
     :ivar recovered: the guests whose last data ``recover_node`` has promised to keep.
     :ivar owner_stopped: the guests that a person has asked to shut down.
     :ivar owner_moved: those that a person has asked to migrate.
@@ -202,6 +203,7 @@ class Judge:
     world: World
     before: dict
     is_upgrade: bool = False
+    wished: tuple = ()
     recovered: set = field(default_factory=set)
     owner_stopped: set = field(default_factory=set)
     owner_moved: set = field(default_factory=set)
@@ -214,7 +216,8 @@ class Judge:
         """Yield the harm on the way, which the state at the end does not show. Naming it makes up for nothing."""
         cluster = self.world.cluster
         for vmid in self._jobs - job_counts(cluster):
-            yield Harm("unreplicated", vmid, f"{vmid} has lost a replication job")
+            if Harm("unreplicated", vmid) not in self.wished:
+                yield Harm("unreplicated", vmid, f"{vmid} has lost a replication job")
         if self.world.is_disturbed:
             return
         for vmid in guest_tasks(cluster, "qmstop", "vzstop"):
@@ -253,7 +256,7 @@ class Judge:
         :param unattended: whether guests have to run again without anybody who reads ``status``.
         """
         found = [*harm_to_guests(self.world), *changed_settings(self.before, self.world.cluster)]
-        found = [harm for harm in found if not self._is_wanted(harm)]
+        found = [harm for harm in found if not self._is_wanted(harm) and harm not in self.wished]
         found = [harm for harm in found if not is_named(harm, status) or (unattended and harm.kind == "off")]
         if self.world.is_disturbed and any(harm.kind in OF_PROXMOX for harm in found):
             plain = set(harm_to_guests(self.world.without_the_collection()))

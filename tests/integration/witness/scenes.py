@@ -11,6 +11,7 @@ from functools import partial
 
 from tests.integration.witness import goals
 from tests.integration.witness.goals import SOURCE, TARGET
+from tests.integration.witness.judge import Harm
 
 STORAGES = {
     "nas": {"type": "nfs", "server": "10.0.0.5", "export": "/pve", "content": "images,rootdir"},
@@ -61,6 +62,7 @@ class Scene:
     :ivar goal: gets the cluster, and yields what the command has not reached.
     :ivar faults, ends: the only ones of a scene that repeats others on a larger or older cluster.
     :ivar is_idempotent: whether the command does nothing if its work has ended before.
+    :ivar wished: see :class:`Judge`.
     """
 
     name: str
@@ -72,6 +74,7 @@ class Scene:
     faults: tuple = ()
     ends: tuple = ()
     is_idempotent: bool = True
+    wished: tuple = ()
 
     @property
     def command(self):
@@ -114,7 +117,9 @@ def laying_out(name, vmid, guest, rule=(), **wish):
         nodes = {"type": "node-affinity", "resources": [f"vm:{vmid}"], "nodes": list(rule), "strict": True}
         layout["ha"]["rules"] = {f"replicas-vm-{vmid}": nodes}
     run = module("guest_layout", guest=vmid, allow_stop=True, timeout="10m", **wish)
-    return Scene(name, layout, run, partial(goals.laid_out, vmid, **wish))
+    rule_name = f"replicas-{GUESTS[vmid].get('type', 'vm')}-{vmid}"
+    wished = Harm("setting", (rule_name, "rule")) if wish["replicas"] else Harm("unreplicated", vmid)
+    return Scene(name, layout, run, partial(goals.laid_out, vmid, **wish), wished=(wished,))
 
 
 def draining(kind, drain, *vmids):

@@ -35,7 +35,7 @@ class Trial:
         self.scene, self.wanted, self.show = scene, wanted, show
         self.world = World(scene.cluster)
         self.lab, self.cluster = self.world.lab, self.world.cluster
-        self.judge = Judge(self.world, settings(self.cluster), scene.command == "upgrade")
+        self.judge = Judge(self.world, settings(self.cluster), scene.command == "upgrade", scene.wished)
         self.controller = self.moments = self.moment = self.fault = self.victim = None
         self.row, self.ends = f"{scene.name}/undisturbed/none", [NOBODY]
         self.harms, self.story = [], []

@@ -151,12 +151,6 @@ def test_a_new_id_inherits_the_mount_point_of_its_dataset(given, mountpoint):
         ),
         ({"guest": vm(101, lock="backup")}, {}, (), "101 is locked (backup). Run this again when it is not."),
         ({"rest": ("snapshot a",)}, {}, (), "snapshot a of 101 cannot be copied to new. Remove that first."),
-        (
-            {"guest": vm(101, template=True)},
-            {},
-            (),
-            "101 is a template, whose linked clones may need its disks. Move it with move_disk.",
-        ),
         ({"guest": vm(101, template=True), "rest": ("snapshot a",), "renamed": True}, {}, (), ""),
         (
             {"guest": ct(101), "renamed": True},

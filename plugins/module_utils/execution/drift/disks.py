@@ -191,8 +191,6 @@ def _reason_disks_cannot_move(found: FoundCluster, item: GuestOnStorage, target:
         return f"{guest.label} is locked ({guest.lock}). Run this again when it is not."
     if item.rest and not item.renamed:
         return f"{format_short_list(item.rest)} of {guest.label} cannot be copied to {item.target}. Remove that first."
-    if guest.template and not item.renamed:
-        return f"{guest.label} is a template, whose linked clones may need its disks. Move it with move_disk."
     old, new = _mountpoint(found.zfs[item.source]), _mountpoint(target)
     if item.renamed and guest.type == "lxc" and old != new:
         return f"{guest.label} is below {old}, but {item.target} has the mountpoint {new}. Give both the same."

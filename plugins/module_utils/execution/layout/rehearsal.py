@@ -32,6 +32,7 @@ from ...model.moves.state_after import (
     state_after_migration,
     state_of_guest,
     with_guest,
+    with_guest_started,
     with_space_taken,
 )
 from ...model.moves.volume_transfer import Route
@@ -183,6 +184,8 @@ class Rehearsal:
 
         after = state_after_disk_moves(self.own_state, moves)
         self.state = with_guest(self.state, after)
+        if work.restarts:
+            self.state = with_guest_started(self.state, self.guest.vmid)
         size = sum(move.needs.least for move in moves)
         self.state = with_space_taken(self.state, step.storage, self.guest.node, size)
         jobs = self.state.jobs_of(self.guest.vmid)
@@ -290,10 +293,7 @@ def rehearse(session: Session, request: LayoutRequest, plan: LayoutPlan, *, star
     :raises MobilityError: the layout is refused.
     """
     state = _read_state(session, plan)
-    rehearsal = Rehearsal(session, request, plan, state)
-    if starts:
-        running = replace(rehearsal.guest, status="running")
-        rehearsal.state = with_guest(state, replace(rehearsal.own_state, guests=(running,)))
+    rehearsal = Rehearsal(session, request, plan, with_guest_started(state, plan.guest.vmid) if starts else state)
     rehearsal.judge()
     return rehearsal
 

@@ -22,7 +22,7 @@ from ...work.report import Report, Row
 from ..changes import warnings_of
 from ..executor.migrate import ChosenGuests, migrate
 from ..locate import find_guest, read_resources
-from ..move.in_progress import find_move
+from ..move.in_progress import find_move, find_move_in_tasks
 from ..replication import job
 from ..replication.ha_rules import read_ha, write_rules
 from ..storage import move_disk
@@ -103,16 +103,25 @@ class _LayoutRun:
         seen = read_resources(self.session)
         guest, moving = find_move(self.session, find_guest(seen, self.request.guest))
         if moving is not None:
-            self._migrate(guest, Step(Action.MIGRATE, (self.request.wish.node or moving.target,)))
+            self._follow(guest, moving.target)
             seen = read_resources(self.session)
         plan = read_plan(self.session, seen, self.request.guest, self.request.wish)
         # What follows a migration in progress cannot be judged before its end.
         return replace(plan, steps=[]) if moving is not None and self.check else plan
 
     def _finish_earlier_work(self, plan: LayoutPlan) -> LayoutPlan:
+        """Return the plan for the guest as the moves leave it that the list of guests does not show yet."""
+        _tasks, moving = find_move_in_tasks(self.session, plan.guest)
+        if moving is not None:
+            self._follow(plan.guest, moving.target)
+            return replace(plan, steps=[]) if self.check else self._read_plan()
         timeout = self.request.for_disks(plan.guest.vmid, Step(Action.MOVE_DISKS)).timeout
         has_waited = not self.check and await_moves(self.session, plan.guest, timeout)
         return self._read_plan() if has_waited else plan
+
+    def _follow(self, guest: Guest, target: str) -> None:
+        """Adopt a migration that is in progress. ``migrate`` refuses one to another node than the wanted one."""
+        self._migrate(guest, Step(Action.MIGRATE, (self.request.wish.node or target or guest.node,)))
 
     def _is_left_off(self, plan: LayoutPlan) -> bool:
         """Return whether a run has shut the guest down, has moved its disks, and has not started it."""

@@ -14,6 +14,7 @@ from ..replication.replica_evidence import ReplicaEvidence
 from ..state import ClusterState
 from ..storage.disk import Disk, DiskKind, volume_name
 from ..storage.storage_types import ZFS
+from ..storage.storages import SeenVolume
 from .disk_move import DiskMove
 from .move import MoveFacts
 
@@ -73,6 +74,8 @@ def with_guest(state: ClusterState, changed: ClusterState) -> ClusterState:
     """
     (guest,), (config,) = changed.guests, changed.guest_configs
     jobs = (job for job in state.replication_jobs if job.guest != guest.vmid)
+    present = (disk for disk in config.disks if disk.storage is not None and disk.volid not in config.absent)
+    volumes = [SeenVolume(guest.node, disk.volid) for disk in present if not state.seen_on(guest.node, disk.volid)]
     ha = state.ha
     if ha is not None and guest.sid in ha.services:
         ha = replace(ha, services={**ha.services, guest.sid: replace(ha.services[guest.sid], node=guest.node)})
@@ -81,9 +84,20 @@ def with_guest(state: ClusterState, changed: ClusterState) -> ClusterState:
         guests=tuple(guest if item.vmid == guest.vmid else item for item in state.guests),
         guest_configs=tuple(config if item.vmid == guest.vmid else item for item in state.guest_configs),
         replication_jobs=(*jobs, *changed.replication_jobs),
+        volumes=(*state.volumes, *volumes),
         ha=ha,
         replica_evidence=ReplicaEvidence(),
     )
+
+
+def with_guest_started(state: ClusterState, vmid: int) -> ClusterState:
+    """Return the cluster after the start of a guest that was shut down, by HA if that manages it."""
+    guests = (replace(item, status="running") if item.vmid == vmid else item for item in state.guests)
+    resources = (
+        replace(item, state="started") if item.vmid == vmid and item.state == "stopped" else item
+        for item in state.ha_resources
+    )
+    return replace(state, guests=tuple(guests), ha_resources=tuple(resources))
 
 
 def with_space_taken(state: ClusterState, storage: str, node: str, size: int) -> ClusterState:

@@ -1,0 +1,142 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What ``guest_layout`` plans, refuses and finds on an idle night."""
+
+import pytest
+
+from tests.helpers.by_token import fails, sh, succeeds
+from tests.helpers.client import Lab
+from tests.helpers.wire import scratch
+from tests.integration.layout.wishes import place_of, rule_nodes
+
+ZFS = {"type": "zfspool", "content": "images,rootdir", "sparse": True, "size": "100G"}
+TOKEN = {"features": ["everyday", "ha"], "shells": False}
+ON_CEPH, REPLICATED = {"disk": "ceph:1G"}, {"disk": "tank:1G", "replicate": ["pve2"]}
+TO_ZFS = {"guest": "db", "node": "pve2", "storage": "tank", "replicas": ["pve3"]}
+
+
+@pytest.fixture(autouse=True)
+def _own_folder():
+    with scratch():
+        yield
+
+
+def cluster(guest, ha=True, **storages):
+    usual = {"tank": ZFS | {"pool": "tank"}, "ceph": {"type": "rbd", "pool": "vms", "content": "images,rootdir"}}
+    guests = {100: {"node": "pve1", "name": "db", "memory": "1G", "ha": ha} | guest}
+    lab = Lab.from_dict(
+        {"nodes": ["pve1", "pve2", "pve3"], "storages": usual | storages, "guests": guests, "ha": {"settled": True}}
+    )
+    lab.advance(90)
+    return lab
+
+
+def actions(result):
+    return [step["action"] for step in result["steps"]]
+
+
+def test_an_ha_guest_leaves_ceph_changes_its_replica_and_goes_back():
+    lab = cluster(ON_CEPH)
+    plan = succeeds(lab, "guest_layout", check=True, **TO_ZFS, **TOKEN)
+    assert actions(plan) == ["migrate", "set_rule", "move_disks", "replicate"]
+    assert [bool(step["no_failover_s"]) for step in plan["steps"]] == [False, False, False, True]
+    result = succeeds(lab, "guest_layout", **TO_ZFS, **TOKEN)
+    assert (result["steps"], result["diff"]) == (plan["steps"], plan["diff"])
+    assert not result["warnings"] and rule_nodes(lab) == {"pve2": 0, "pve3": 0}
+
+    result = succeeds(lab, "guest_layout", guest="db", replicas=["pve1"])
+    assert actions(result) == ["replicate", "set_rule", "remove_replicas"]
+    assert not result["warnings"] and not result["findings"] and rule_nodes(lab) == {"pve1": 0, "pve2": 0}
+
+    result = succeeds(lab, "guest_layout", guest="db", node="pve3", storage="ceph", replicas=[])
+    assert actions(result) == ["move_disks", "set_rule", "remove_replicas", "migrate"]
+    assert not result["warnings"] and not [found for found in result["findings"] if found["severity"] != "info"]
+    assert place_of(lab) == ("pve3", {"scsi0": "ceph:vm-100-disk-0"}, [], ("pve3",)) and rule_nodes(lab) is None
+
+
+def test_two_nodes_need_not_share_a_storage():
+    lab = cluster(
+        {"disk": "tank:1G"},
+        ha=False,
+        tank=ZFS | {"pool": "tank", "nodes": ["pve1"]},
+        fast=ZFS | {"pool": "fast", "nodes": ["pve2"]},
+    )
+    assert actions(succeeds(lab, "guest_layout", guest="db", node="pve2", storage="fast")) == ["migrate"]
+    assert place_of(lab)[:2] == ("pve2", {"scsi0": "fast:vm-100-disk-0"})
+
+
+@pytest.mark.parametrize(
+    ("tank", "command", "words"),
+    [
+        ({"per_node": {"pve3": {"used": "99.9G"}}}, "zfs list", "replica-space"),
+        (
+            {"encrypted": True, "pool": "tank/safe", "per_node": {"pve3": {"missing": True}}},
+            "zfs create -p tank/safe",
+            "replica-decrypted",
+        ),
+        ({}, "zfs create -V 1M tank/vm-100-disk-0", "replica-no-base"),
+    ],
+)
+def test_a_guest_stays_on_ceph_if_its_first_copy_would_be_refused(tank, command, words):
+    lab = cluster(ON_CEPH, root=ZFS | {"pool": "tank/root"}, tank=ZFS | {"pool": "tank"} | tank)
+    sh(lab, "pve3", command)
+    lab.advance(20)
+    before = place_of(lab)
+    assert words in fails(lab, "guest_layout", **TO_ZFS)
+    assert place_of(lab) == before and rule_nodes(lab) is None
+
+
+def test_no_guest_changes_during_a_drain():
+    lab = cluster(ON_CEPH)
+    succeeds(lab, "drain", node="pve3")
+    assert "not changed until this work is finished" in fails(lab, "guest_layout", guest="db", node="pve2")
+    assert not succeeds(lab, "guest_layout", guest="db", node="pve1")["changed"]
+
+
+class TestIdleNight:
+    wish = {"guest": "db", "node": "pve1", "storage": "tank", "replicas": ["pve2"], "allow_stop": True} | TOKEN
+
+    @pytest.fixture
+    def lab(self):
+        succeeds(lab := cluster(REPLICATED), "guest_layout", **self.wish)
+        return lab
+
+    def test_it_costs_few_requests(self, lab):
+        result = succeeds(lab, "guest_layout", **self.wish)
+        assert not result["changed"] and result["sent"] <= 10
+
+    def test_a_disabled_job_is_enabled_if_the_replicas_are_named(self, lab):
+        lab.put("/cluster/replication/100-0", {"disable": 1})
+        assert not succeeds(lab, "guest_layout", guest="db", node="pve1")["changed"]
+        assert succeeds(lab, "guest_layout", **self.wish)["changed"]
+        assert "disable" not in lab.get("/cluster/replication/100-0")
+
+    def test_a_replica_that_is_gone_is_made_again(self, lab):
+        sh(lab, "pve2", "zfs destroy -r tank/vm-100-disk-0")
+        assert succeeds(lab, "guest_layout", check=True, **self.wish)["changed"]
+        assert succeeds(lab, "guest_layout", **self.wish)["changed"]
+        assert lab.cluster.storages.find("tank:vm-100-disk-0", "pve2")
+
+    def test_a_job_that_keeps_failing_fails_the_task(self, lab):
+        lab.cluster.faults.add({"task": "replicate", "phase": "prepare", "effect": {"fail": "no route to host"}})
+        lab.advance(7200)
+        assert "no route to host" in fails(lab, "guest_layout", **self.wish)
+
+    @pytest.mark.parametrize(("rate", "stored"), [("50", 50), ("0", None)])
+    def test_a_setting_of_the_job_is_changed(self, lab, rate, stored):
+        lab.put("/cluster/replication/100-0", {"rate": 10})
+        assert succeeds(lab, "guest_layout", guest="db", rate=rate)["changed"]
+        assert lab.get("/cluster/replication/100-0").get("rate") == stored
+
+
+@pytest.mark.parametrize("has_clone", [False, True])
+def test_apply_moves_a_template_without_linked_clones(has_clone):
+    guests = {100: {"node": "pve1", "disk": "tank:1G", "template": True}}
+    storages = {name: ZFS | {"pool": name} for name in ("tank", "fast")}
+    lab = Lab.from_dict({"nodes": ["pve1"], "storages": storages, "guests": guests})
+    if has_clone:
+        lab.wait_task(lab.post("/nodes/pve1/qemu/100/clone", {"newid": 101}))
+    lab.advance(30)
+    wanted = {"zfs_storage_standard": {"tank": {"state": "absent", "move_to": "fast"}}}
+    (fails if has_clone else succeeds)(lab, "apply", wanted=wanted, allow=["moves", "removals"])
+    assert place_of(lab)[1]["scsi0"].partition(":")[0] == ("tank" if has_clone else "fast")
