@@ -53,7 +53,9 @@ def run_until_write(case, lab, number):
     return False
 
 
-@pytest.mark.parametrize("seed", [1, 2, *(pytest.param(seed, marks=pytest.mark.long) for seed in range(3, 20))])
+@pytest.mark.parametrize(
+    "seed", [1, 2, *(pytest.param(seed, marks=pytest.mark.long) for seed in (*range(3, 20), 27, 34, 44))]
+)
 def test_after_a_kill_at_any_write_the_next_run_finishes(seed):
     case, whole = draw(seed), draw(seed).start()
     with scratch():

@@ -4,12 +4,14 @@
 
 from __future__ import annotations
 
+from ...api import read
 from ...api.errors import Conflict, TimedOut
 from ...api.session import Session
 from ...model.cluster.resources import Guest
 from ...work.engine import wait
 from .. import status
-from ..move.in_progress import move_tasks_on_other_nodes
+from ..move.handle import MoveHandle
+from ..move.in_progress import find_ha_move, find_move_in_tasks, move_tasks_on_other_nodes
 from ..storage.in_progress import find_running_disk_move
 
 POLL_S = 3.0
@@ -24,6 +26,13 @@ def require_no_unfinished_work(session: Session, guest: Guest) -> None:
     if any(row["out_of_service"] for row in found["work"]):
         lines = [f"{guest.label} is not changed until this work is finished.", *found["lines"]]
         raise Conflict("\n".join(lines), guest=guest.vmid)
+
+
+def find_starting_migration(session: Session, guest: Guest) -> MoveHandle | None:
+    """Return a migration that has been requested, and that the list of guests does not show yet."""
+    if guest.managed:
+        return find_ha_move(session, guest, read.ha_manager(session))
+    return find_move_in_tasks(session, guest)[1]
 
 
 def await_moves(session: Session, guest: Guest, timeout: float) -> bool:

@@ -22,12 +22,12 @@ from ...work.report import Report, Row
 from ..changes import warnings_of
 from ..executor.migrate import ChosenGuests, migrate
 from ..locate import find_guest, read_resources
-from ..move.in_progress import find_move, find_move_in_tasks
+from ..move.in_progress import find_move
 from ..replication import job
 from ..replication.ha_rules import read_ha, write_rules
 from ..storage import move_disk
 from ..storage.shutdown import plan_pending_restart
-from .earlier_work import await_moves, require_no_unfinished_work
+from .earlier_work import await_moves, find_starting_migration, require_no_unfinished_work
 from .read import LayoutPlan, read_plan
 from .rehearsal import rehearse
 from .request import LayoutRequest
@@ -111,7 +111,8 @@ class _LayoutRun:
 
     def _finish_earlier_work(self, plan: LayoutPlan) -> LayoutPlan:
         """Return the plan for the guest as the moves leave it that the list of guests does not show yet."""
-        _tasks, moving = find_move_in_tasks(self.session, plan.guest)
+        migrates = any(step.action is Action.MIGRATE for step in plan.steps)
+        moving = find_starting_migration(self.session, plan.guest) if migrates else None
         if moving is not None:
             self._follow(plan.guest, moving.target)
             return replace(plan, steps=[]) if self.check else self._read_plan()
