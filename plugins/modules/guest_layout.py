@@ -23,7 +23,7 @@ description:
   - After an interruption, run the same task again to resume. While a drain, an upgrade or a recovery is unfinished, the
     module changes no guest.
 notes:
-  - "Privileges: those of the steps that it takes. The features C(everyday) and C(ha) have all of them."
+  - "Privileges: C(VM.Audit), C(Datastore.Audit), and those of its steps. The features C(everyday) and C(ha) have all."
   - A container restarts when it migrates.
   - A guest that shares its HA rule with others leaves that rule just before it gets its own, because Proxmox VE allows
     only one. From then on, its rule is changed in place.
@@ -117,17 +117,17 @@ steps:
       sample: replicate
     what: {description: The step in words., type: str, sample: replicate to pve1}
     bytes: {description: The data that it copies., type: int, sample: 34359738368}
-    duration_s: {description: Its duration in seconds., type: int, sample: 360}
+    duration_s: {description: Duration of the step in seconds., type: int, sample: 360}
     downtime_s: {description: How long the guest is down., type: int, sample: 0}
     no_failover_s: {description: How long the step takes its failover away., type: int, sample: 0}
 findings: {description: The findings of the checks., returned: always, type: list, elements: dict, sample: []}
 warnings: {description: Warnings of the steps., returned: when there are some, type: list, elements: str, sample: []}
 failure:
-  description: Why the task has failed, with what the module of the step returns then.
+  description: Details, as the module of the failed step has them. C(kind) is one of
+    R(these errors, ansible_collections.pve.mobility.docsite.errors).
   returned: failure
   type: dict
-  contains:
-    kind: {description: The kind of failure., type: str, sample: blocked}
+  sample: {kind: blocked}
 """
 
 from functools import partial

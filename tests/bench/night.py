@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What each guest costs when the example of a team's repository runs with nothing to change.
+"""What each guest costs when the site example has nothing to change, beside that of 2.0.0, and what one change costs.
 
 The figures must not grow with the number of guests. CPU time is that of Ansible and all that it starts, with the lab's
 stand-in for SSH.
@@ -14,7 +14,10 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
+from tests.helpers.by_token import succeeds
+from tests.helpers.client import Lab
 from tests.helpers.harness import running_lab
+from tests.helpers.wire import scratch
 from tests.integration.api.site import Site, ok
 from tools.area import CHECKOUT
 
@@ -22,17 +25,40 @@ GUESTS = (10, 100)
 SNAPSHOTS = [f"autosnap_2026-11-23_03:{minute:02}:00_hourly" for minute in range(40)]
 NODES = ("pve1", "pve2", "pve3")
 JOB = {"schedule": "23:30", "rate": 100}
-MUST_BE_ZERO = ("night_over_20_requests_per_guest",)
+PLAYS = {"night": "docs/examples/site/site.yml", "night_2.0.0": "tests/releases/2.0.0/site.yml"}
+MUST_BE_ZERO = ("night_over_10_requests_per_guest",)
 
 
 def measure(tiny: bool = False) -> dict[str, float]:
-    figures: dict[str, float] = {}
+    figures = _change()
     for size in (1,) if tiny else GUESTS:
-        figures |= {f"night_{name}_per_guest_{size}": round(cost / size, 2) for name, cost in _idle_night(size).items()}
-    return figures | {"night_over_20_requests_per_guest": figures.get("night_requests_per_guest_100", 0) > 20}
+        for play, path in PLAYS.items():
+            costs = _idle_night(size, CHECKOUT / path)
+            figures |= {f"{play}_{name}_per_guest_{size}": round(cost / size, 2) for name, cost in costs.items()}
+    return figures | {"night_over_10_requests_per_guest": figures.get("night_requests_per_guest_100", 0) > 10}
 
 
-def _idle_night(size: int) -> dict[str, float]:
+def _change() -> dict[str, float]:
+    """Return the lab's seconds in which a VM gets from shared storage to replicated ZFS on another node."""
+    at_once = [("guest_layout", {"node": "pve2", "storage": "tank", "replicas": ["pve3"]})]
+    by_hand = [
+        ("migrate", {"target": "pve2"}),
+        ("move_disk", {"disk": "all", "storage": "tank", "delete": True}),
+        ("replication_job", {"replicas": ["pve2", "pve3"], "wait_for_sync": True}),
+    ]
+    figures = {}
+    for name, tasks in {"night_change_s": at_once, "night_change_by_hand_s": by_hand}.items():
+        lab = Lab.from_dict(_cluster({}) | {"guests": {100: {"node": "pve1", "memory": "4G", "disk": "nas:32G"}}})
+        lab.advance(60)
+        began = lab.now
+        with scratch():
+            for module, options in tasks:
+                succeeds(lab, module, guest="100", **options)
+        figures[name] = round(lab.now - began)
+    return figures
+
+
+def _idle_night(size: int, example: Path) -> dict[str, float]:
     """Return the requests, SSH commands and CPU seconds of the play for the guests."""
     places = {100 + number: (NODES[number % 3], NODES[(number + 1) % 3]) for number in range(size)}
     variables = {"site_storage": "tank", "site_replication_schedule": JOB["schedule"], "site_replication_rate": 100}
@@ -42,7 +68,7 @@ def _idle_night(size: int) -> dict[str, float]:
         site = Site(lab, folder)
         commands = _note_ssh_commands(site)
         # Without its folder, the playbook has no group_vars that describe another cluster.
-        playbook = shutil.copy(CHECKOUT / "docs/examples/site/site.yml", folder)
+        playbook = shutil.copy(example, folder)
         guests = site.write("guests.json", {"site_guests": {"vars": variables, "hosts": hosts}})
         before = _cpu_seconds()
         # Without the tests' shortcuts, Ansible starts as it does for users, and as a child of ours.

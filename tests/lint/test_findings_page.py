@@ -62,7 +62,8 @@ def test_the_page_describes_each_finding_and_no_other() -> None:
 def test_the_page_and_the_checks_agree() -> None:
     described = sections()
     for kind in kinds().values():
-        assert re.search(rf"^\* Severity: {kind.severity.value}( \(refused\))?$", described[kind.id], re.M), kind.id
+        line = rf"^\* Severity: (block; )?{kind.severity.value}( \(refused\)| in .*)?$"
+        assert re.search(line, described[kind.id], re.M), kind.id
 
 
 def test_the_page_names_what_proxmox_refuses_as_the_agreement_with_the_lab_does() -> None:

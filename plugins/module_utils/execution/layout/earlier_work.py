@@ -7,12 +7,12 @@ from __future__ import annotations
 from ...api import read
 from ...api.errors import Conflict, TimedOut
 from ...api.session import Session
+from ...api.task_list import DISK_MOVES, HA_MOVE_REQUEST, guest_history
 from ...model.cluster.resources import Guest
 from ...work.engine import wait
 from .. import status
 from ..move.handle import MoveHandle
 from ..move.in_progress import find_ha_move, find_move_in_tasks, move_tasks_on_other_nodes
-from ..storage.in_progress import find_running_disk_move
 
 POLL_S = 3.0
 
@@ -36,14 +36,15 @@ def find_starting_migration(session: Session, guest: Guest) -> MoveHandle | None
 
 
 def await_moves(session: Session, guest: Guest, timeout: float) -> bool:
-    """Wait for a disk move of the guest, and for the end of the migration that has brought it. Return if there was one.
+    """Wait for a disk move, a request to HA, or the end of a migration to this node. Return whether there was one.
 
     :param timeout: the time limit in seconds; 0 for none.
     :raises TimedOut: the task has not ended in time.
     """
 
     def is_quiet() -> bool:
-        return find_running_disk_move(session, guest)[1] is None and not any(move_tasks_on_other_nodes(session, guest))
+        own = guest_history(session, guest.vmid, guest.node).of_type(*DISK_MOVES, HA_MOVE_REQUEST)
+        return not own.running() and not any(move_tasks_on_other_nodes(session, guest))
 
     if is_quiet():
         return False

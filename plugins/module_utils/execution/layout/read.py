@@ -24,7 +24,7 @@ from ...model.state import ClusterState
 from ...model.storage.disk import volume_name
 from ...model.storage.storage_types import ZFS
 from ...model.verdicts.replica import Replica, judge_replica, replicated_disks
-from ...planning.layout.steps import Step, plan_steps
+from ...planning.layout.steps import LayoutStep, plan_steps
 from ...planning.layout.wish import Layout, Wish, layout_of
 from ..locate import find_guest, find_node
 from ..replication.read import read_jobs, read_verdicts
@@ -44,7 +44,7 @@ class LayoutPlan:
     config: GuestConfig
     layout: Layout
     replicas: dict[str, Replica]
-    steps: list[Step]
+    steps: list[LayoutStep]
 
 
 def read_plan(session: Session, seen: Resources, name: str, wish: Wish) -> LayoutPlan:
@@ -74,7 +74,8 @@ def read_plan(session: Session, seen: Resources, name: str, wish: Wish) -> Layou
     _require_possible(state, guest, config, layout)
     replicas = _read_replicas(session, state, jobs)
     proven = [node for node, replica in replicas.items() if replica.proven and not replica.broken]
-    return LayoutPlan(seen, state, guest, config, layout, replicas, plan_steps(state, guest, config, layout, proven))
+    steps = plan_steps(state, guest, config, layout, proven)
+    return LayoutPlan(seen, state, guest, config=config, layout=layout, replicas=replicas, steps=steps)
 
 
 def _require_possible(state: ClusterState, guest: Guest, config: GuestConfig, layout: Layout) -> None:

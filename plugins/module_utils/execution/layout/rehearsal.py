@@ -41,7 +41,7 @@ from ...model.state import ClusterState
 from ...model.verdicts.replica import Evidence, Replica, replicated_disks
 from ...planning.layout.outlook import JudgedStep, cost_of_copies
 from ...planning.layout.rule import plan_rule_change
-from ...planning.layout.steps import Action, Step
+from ...planning.layout.steps import LayoutStep, Operation
 from ...planning.placement.cost import Cost, expected_cost
 from ...planning.replication.ha_rules import rules_after
 from ...planning.replication.replica_set import plan_guest_jobs
@@ -113,11 +113,11 @@ class Rehearsal:
         self._require_nodes_online()
         start = self.own_state
         judges = {
-            Action.MOVE_DISKS: self._move_disks,
-            Action.MIGRATE: self._migrate,
-            Action.REPLICATE: self._change_jobs,
-            Action.REMOVE_REPLICAS: self._change_jobs,
-            Action.SET_RULE: self._set_rule,
+            Operation.MOVE_DISKS: self._move_disks,
+            Operation.MIGRATE: self._migrate,
+            Operation.REPLICATE: self._change_jobs,
+            Operation.REMOVE_REPLICAS: self._change_jobs,
+            Operation.SET_RULE: self._set_rule,
         }
         has_failover = _would_survive(start)
         for step in self.plan.steps:
@@ -135,7 +135,7 @@ class Rehearsal:
         guest, layout = self.plan.guest, self.plan.layout
         if self.request.wish.replicas and not layout.replicas:
             self._refuse(list(check_only_own_node(guest, layout.node, self.plan.replicas)))
-        removed = {node for step in self.plan.steps if step.action is Action.REMOVE_REPLICAS for node in step.nodes}
+        removed = {node for step in self.plan.steps if step.action is Operation.REMOVE_REPLICAS for node in step.nodes}
         if not layout.names_replicas and removed & layout.replicas:
             raise Invalid(
                 f"The replicas of {guest.label} have to be made again on its way. Name them in replicas, so that a"
@@ -147,7 +147,7 @@ class Rehearsal:
                 raise TaskFailed(describe_failing_job(guest, replica), guest=guest.vmid, job=replica.job.id)
 
     def _require_nodes_online(self) -> None:
-        copying = (step for step in self.plan.steps if step.action in (Action.MOVE_DISKS, Action.REPLICATE))
+        copying = (step for step in self.plan.steps if step.action in (Operation.MOVE_DISKS, Operation.REPLICATE))
         for node in sorted(self.state.offline.intersection(node for step in copying for node in step.nodes)):
             what = f"{self.guest.label} cannot be replicated to {node}, which is offline"
             raise NodeUnreachable(f"{what}. Run this again when it is back, or choose other replicas.", node=node)
@@ -159,7 +159,7 @@ class Rehearsal:
 
     def _judge_end(self, start: ClusterState, end: ClusterState) -> None:
         actions = {step.action for step in self.plan.steps}
-        lost = list(check_failover_kept(start, end, migrates=actions == {Action.MIGRATE}))
+        lost = list(check_failover_kept(start, end, migrates=actions == {Operation.MIGRATE}))
         if not lost and self.plan.layout.names_replicas:
             lost = list(check_rule_fits_replicas(end))
         self._refuse(lost)
@@ -170,7 +170,7 @@ class Rehearsal:
 
     # ------------------------------------------------ the steps
 
-    def _move_disks(self, step: Step, has_failover: bool) -> JudgedStep:
+    def _move_disks(self, step: LayoutStep, has_failover: bool) -> JudgedStep:
         request = replace(self.request.for_disks(self.guest.vmid, step), foreseen=self.state)
         decision = decide_disks(self.session, request, self.plan.seen)
         work, moves = decision.work, decision.moves
@@ -193,7 +193,7 @@ class Rehearsal:
         cost = replace(work.cost, bytes=work.cost.bytes + copies.bytes, seconds=work.cost.seconds + copies.seconds)
         return JudgedStep(step, self.guest.node, cost, exposed_s=copies.seconds if has_failover else 0.0)
 
-    def _require_no_old_volumes(self, step: Step) -> None:
+    def _require_no_old_volumes(self, step: LayoutStep) -> None:
         """Refuse to move the disks while a node that is to copy them has volumes that may get the same names."""
         guest, layout = self.plan.guest, self.plan.layout
         known = {disk.volid for disk in self.plan.config.all_disks}
@@ -202,13 +202,13 @@ class Rehearsal:
             with ignoring(ApiError):
                 listed = {volume.volid for volume in read.volumes(self.session, node, step.storage, guest.vmid)}
                 old = tuple(sorted(volid for volid in listed - known if "-disk-" in volid))
-                job = ReplicationJob("", guest.vmid, self.guest.node, node)
+                job = ReplicationJob("", guest.vmid, source=self.guest.node, target=node)
                 replica = Replica(job=job, evidence=Evidence.VOLUMES, synced_at=0, unverified=old)
                 remedy = "run pve.mobility.audit, which says whether they can go"
                 found = (item.with_other_remedy(remedy) for item in check_old_volumes(guest, replica, ()))
                 self._refuse([replace(item, severity=Severity.BLOCK) for item in found])
 
-    def _migrate(self, step: Step, _has_failover: bool) -> JudgedStep:
+    def _migrate(self, step: LayoutStep, _has_failover: bool) -> JudgedStep:
         session, state, guest, seen = self.session, self.state, self.guest, self.plan.seen
         request, policy = self.request.for_migration(guest.vmid, step, session.connection)
         is_managed = state.managed(guest)
@@ -245,7 +245,7 @@ class Rehearsal:
             self.state = with_space_taken(self.state, volume.to, facts.target.name, route.space(volume).least)
         return JudgedStep(step, guest.node, expected_cost(facts))
 
-    def _change_jobs(self, step: Step, _has_failover: bool) -> JudgedStep:
+    def _change_jobs(self, step: LayoutStep, _has_failover: bool) -> JudgedStep:
         guest, nodes = self.guest, {node.name: node for node in self.state.nodes}
         request = self.request.for_jobs(guest.vmid, guest.node, step, self.plan.layout)
         replicas, remove = (request.nodes or (), ()) if request.present else ((), step.nodes)
@@ -272,7 +272,7 @@ class Rehearsal:
         is_idle = request.present and not todo.changes and not step.retries and all(map(todo.proven, todo.wanted))
         return JudgedStep(step, guest.node, cost, changes=not is_idle)
 
-    def _set_rule(self, step: Step, _has_failover: bool) -> JudgedStep:
+    def _set_rule(self, step: LayoutStep, _has_failover: bool) -> JudgedStep:
         state, guest = self.state, self.guest
         require_privileges(recent_rights(self.session), HA_USES["create"], f"to write the HA rule of {guest.label}")
         as_group = any(rule.group for rule in state.ha_rules)
@@ -293,7 +293,7 @@ def rehearse(session: Session, request: LayoutRequest, plan: LayoutPlan, *, star
     :raises MobilityError: the layout is refused.
     """
     state = _read_state(session, plan)
-    rehearsal = Rehearsal(session, request, plan, with_guest_started(state, plan.guest.vmid) if starts else state)
+    rehearsal = Rehearsal(session, request, plan, state=with_guest_started(state, plan.guest.vmid) if starts else state)
     rehearsal.judge()
     return rehearsal
 
@@ -303,7 +303,7 @@ def _read_state(session: Session, plan: LayoutPlan) -> ClusterState:
     guest, seen = plan.guest, plan.seen
     vmids = frozenset(item.vmid for item in (guest, *_partners(plan.state, seen.guests, guest)))
     nodes = sorted(name for name in {guest.node, *plan.layout.holders, *plan.replicas} if seen.node(name))
-    if any(step.action is Action.MIGRATE for step in plan.steps):
+    if any(step.action is Operation.MIGRATE for step in plan.steps):
         state = snapshot_for_moves(session, seen, vmids, nodes, timed=True)
     else:
         parts = PARTS | {"ha", "replication"} if guest.managed else PARTS | {"replication"}

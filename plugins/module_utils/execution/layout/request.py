@@ -12,7 +12,7 @@ from ...api.connection import Connection
 from ...api.errors import Invalid
 from ...checks.failover import FAILOVER_LOST
 from ...checks.judge import disk_kinds, move_kinds
-from ...planning.layout.steps import Action, Step
+from ...planning.layout.steps import LayoutStep, Operation
 from ...planning.layout.wish import FOR_MIGRATION, Layout, Wish
 from ...planning.placement.policy import Policy
 from ..common_options import build_request, check_minimum, parse_accept, unique_names
@@ -39,7 +39,7 @@ class LayoutRequest:
         """The failover is judged at the end of all steps, and not by each."""
         return self.accept | {FAILOVER_LOST.id}
 
-    def for_disks(self, vmid: int, step: Step) -> DiskRequest:
+    def for_disks(self, vmid: int, step: LayoutStep) -> DiskRequest:
         return build_request(
             DiskRequest,
             self.options,
@@ -51,17 +51,19 @@ class LayoutRequest:
             accept=self.accept_in_steps,
         )
 
-    def for_migration(self, vmid: int, step: Step, connection: Connection) -> tuple[move_request.MoveRequest, Policy]:
+    def for_migration(
+        self, vmid: int, step: LayoutStep, connection: Connection
+    ) -> tuple[move_request.MoveRequest, Policy]:
         options = {**self.options, "target": step.nodes, "target_storage": step.storage or None}
         request = move_request.from_options(options, connection)
         policy = parse_move_policy(options, parallel_in_all=True)
         policy = replace(policy, judge=replace(policy.judge, accept=self.accept_in_steps))
         return replace(request, guest=str(vmid), accept=self.accept_in_steps), policy
 
-    def for_jobs(self, vmid: int, node: str, step: Step, layout: Layout) -> ReplicationRequest:
+    def for_jobs(self, vmid: int, node: str, step: LayoutStep, layout: Layout) -> ReplicationRequest:
         """:param node: where the guest is at this step."""
         request = build_request(ReplicationRequest, self.options, guest=str(vmid), accept=self.accept, judges_ha=False)
-        if step.action is Action.REMOVE_REPLICAS:
+        if step.action is Operation.REMOVE_REPLICAS:
             return replace(request, nodes=step.nodes, present=False)
         settings = layout.settings
         if not layout.names_replicas and step.nodes == (layout.node,) and node not in layout.replicas:
@@ -92,7 +94,7 @@ def from_options(options: Mapping[str, Any]) -> LayoutRequest:
     settings = parse_job_settings(options)
     return LayoutRequest(
         names["guest"],
-        Wish(names.get("node"), names.get("storage"), replicas, settings.schedule, settings.rate),
+        Wish(names.get("node"), names.get("storage"), replicas, schedule=settings.schedule, rate=settings.rate),
         accept=parse_accept(options, [*move_kinds(), *disk_kinds()]),
         options={name: options[name] for name in ("allow_stop", "timeout", "placement")},
     )

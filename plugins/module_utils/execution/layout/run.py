@@ -17,7 +17,7 @@ from ...model.cluster.resources import Guest
 from ...model.state import ClusterState
 from ...planning.layout.outlook import JudgedStep
 from ...planning.layout.rule import node_rule_of, plan_rule_change
-from ...planning.layout.steps import Action, Step
+from ...planning.layout.steps import LayoutStep, Operation
 from ...work.report import Report, Row
 from ..changes import warnings_of
 from ..executor.migrate import ChosenGuests, migrate
@@ -40,7 +40,7 @@ def run(session: Session, request: LayoutRequest, report: Report, *, check: bool
 
     :raises MobilityError: the layout is refused, and nothing was changed; or a step has failed.
     """
-    return _LayoutRun(session, request, report, check).result()
+    return _LayoutRun(session, request, report, check=check).result()
 
 
 @dataclass(slots=True)
@@ -76,9 +76,9 @@ class _LayoutRun:
             starts = self._is_left_off(plan)
         elif plan.guest.status != "running" and self.request.wish.node:
             # An interrupted migration may have left it off or paused.
-            self._migrate(plan.guest, Step(Action.MIGRATE, (plan.guest.node,)))
+            self._migrate(plan.guest, LayoutStep(Operation.MIGRATE, (plan.guest.node,)))
         if starts:
-            self._move_disks(plan.guest, Step(Action.MOVE_DISKS, storage=str(plan.layout.storage)))
+            self._move_disks(plan.guest, LayoutStep(Operation.MOVE_DISKS, storage=str(plan.layout.storage)))
             plan = plan if self.check else self._read_plan()
         if not plan.steps:
             self.warnings += warnings_of(list(check_rule_fits_replicas(plan.state)))
@@ -111,18 +111,18 @@ class _LayoutRun:
 
     def _finish_earlier_work(self, plan: LayoutPlan) -> LayoutPlan:
         """Return the plan for the guest as the moves leave it that the list of guests does not show yet."""
-        migrates = any(step.action is Action.MIGRATE for step in plan.steps)
+        migrates = any(step.action is Operation.MIGRATE for step in plan.steps)
         moving = find_starting_migration(self.session, plan.guest) if migrates else None
         if moving is not None:
             self._follow(plan.guest, moving.target)
             return replace(plan, steps=[]) if self.check else self._read_plan()
-        timeout = self.request.for_disks(plan.guest.vmid, Step(Action.MOVE_DISKS)).timeout
+        timeout = self.request.for_disks(plan.guest.vmid, LayoutStep(Operation.MOVE_DISKS)).timeout
         has_waited = not self.check and await_moves(self.session, plan.guest, timeout)
         return self._read_plan() if has_waited else plan
 
     def _follow(self, guest: Guest, target: str) -> None:
         """Adopt a migration that is in progress. ``migrate`` refuses one to another node than the wanted one."""
-        self._migrate(guest, Step(Action.MIGRATE, (self.request.wish.node or target or guest.node,)))
+        self._migrate(guest, LayoutStep(Operation.MIGRATE, (self.request.wish.node or target or guest.node,)))
 
     def _is_left_off(self, plan: LayoutPlan) -> bool:
         """Return whether a run has shut the guest down, has moved its disks, and has not started it."""
@@ -130,12 +130,12 @@ class _LayoutRun:
         has_disks_to_move = any(step.storage for step in plan.steps)
         if storage is None or has_disks_to_move or not self.request.options["allow_stop"]:
             return False
-        request = self.request.for_disks(plan.guest.vmid, Step(Action.MOVE_DISKS, storage=storage))
+        request = self.request.for_disks(plan.guest.vmid, LayoutStep(Operation.MOVE_DISKS, storage=storage))
         return plan_pending_restart(self.session, plan.guest, plan.config, request) is not None
 
     def _report_on_jobs(self, plan: LayoutPlan, steps: list[JudgedStep]) -> None:
         """In check mode, have ``replication_job`` say what it finds of jobs that need no change."""
-        if steps[0].step.action is Action.REPLICATE and not steps[0].changes:
+        if steps[0].step.action is Operation.REPLICATE and not steps[0].changes:
             self._take(plan, steps[0])
 
     # ------------------------------------------------ steps
@@ -152,26 +152,26 @@ class _LayoutRun:
 
     def _take(self, plan: LayoutPlan, judged: JudgedStep) -> None:
         step, guest = judged.step, plan.guest
-        if step.action is Action.MOVE_DISKS:
+        if step.action is Operation.MOVE_DISKS:
             self._move_disks(guest, step)
-        elif step.action is Action.MIGRATE:
+        elif step.action is Operation.MIGRATE:
             self._migrate(guest, step)
-        elif step.action is Action.SET_RULE:
+        elif step.action is Operation.SET_RULE:
             self._set_rule(guest, step)
         else:
             request = self.request.for_jobs(guest.vmid, judged.node, step, plan.layout)
             self._note(job.run(self.session, request, _Progress(self.report), check=self.check))
 
-    def _move_disks(self, guest: Guest, step: Step) -> None:
+    def _move_disks(self, guest: Guest, step: LayoutStep) -> None:
         request = self.request.for_disks(guest.vmid, step)
         self._note(move_disk.run(self.session, request, _Progress(self.report), check=self.check))
 
-    def _migrate(self, guest: Guest, step: Step) -> None:
+    def _migrate(self, guest: Guest, step: LayoutStep) -> None:
         request, policy = self.request.for_migration(guest.vmid, step, self.session.connection)
         one = ChosenGuests([request.guest], names_one_guest=True)
         self._note(migrate(self.session, one, request, policy, _Progress(self.report), check=self.check, wait=True))
 
-    def _set_rule(self, guest: Guest, step: Step) -> None:
+    def _set_rule(self, guest: Guest, step: LayoutStep) -> None:
         ha = read_ha(self.session)
         write_rules(self.session, plan_rule_change(guest.sid, step.nodes, ha.rules, as_group=ha.kind == "group"), ha)
         self.changed = True
@@ -192,7 +192,7 @@ class _LayoutRun:
         end = self._read_plan()
         # A job that has failed less than three times is a warning, as in replication_job.
         lacking = [name for name in end.layout.replicas if name not in end.replicas or not end.replicas[name].presumed]
-        if any(step.action is not Action.REPLICATE for step in end.steps) or (lacking and end.layout.names_replicas):
+        if any(step.action is not Operation.REPLICATE for step in end.steps) or (lacking and end.layout.names_replicas):
             left = join_with_and([JudgedStep(step, end.guest.node).what for step in end.steps])
             raise Conflict(
                 f"{end.guest.label} has changed during the task, which would now have to {left}. Run this again.",

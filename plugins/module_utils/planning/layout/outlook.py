@@ -16,7 +16,7 @@ from ...model.state import ClusterState
 from ...model.verdicts.replica import replicated_disks
 from ..placement.cost import Cost
 from ..placement.estimate import Rates
-from .steps import Action, Step
+from .steps import LayoutStep, Operation
 
 _UNTIL_A_RUN_S = 60.0
 """Runs of jobs start at full minutes."""
@@ -31,7 +31,7 @@ class JudgedStep:
     :ivar changes: whether the step changes something. Otherwise it only waits for jobs, or reports on them.
     """
 
-    step: Step
+    step: LayoutStep
     node: str
     cost: Cost = field(default_factory=Cost)
     exposed_s: float = 0.0
@@ -42,14 +42,14 @@ class JudgedStep:
         step = self.step
         nodes = join_with_and(step.nodes) if step.nodes else ""
         match step.action:
-            case Action.MOVE_DISKS:
+            case Operation.MOVE_DISKS:
                 sources = singular_or_plural(step.disks, "its source", "their sources")
                 return f"move {join_with_and(step.disks)} to {step.storage}, and delete {sources}"
-            case Action.MIGRATE:
+            case Operation.MIGRATE:
                 return f"migrate from {self.node} to {nodes}" + (f", onto {step.storage}" if step.storage else "")
-            case Action.REPLICATE:
+            case Operation.REPLICATE:
                 return f"run the failing replication to {nodes}" if step.retries else f"replicate to {nodes}"
-            case Action.REMOVE_REPLICAS:
+            case Operation.REMOVE_REPLICAS:
                 return f"delete the {singular_or_plural(step.nodes, 'replica', 'replicas')} on {nodes}"
         return f"restrict HA to {nodes}" if step.nodes else "remove its HA rule"
 

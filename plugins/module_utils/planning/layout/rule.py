@@ -38,8 +38,10 @@ def plan_rule_change(sid: str, nodes: Sequence[str], rules: Sequence[HaRule], *,
         )
         members = sorted({sid, *(by_id[name].sids if name in by_id else ())})
         rest.pop(name, None)
-        return HaJudgement([RuleProposal(name, list(nodes), members, [sid], exists=name in by_id)], rest=rest)
+        return HaJudgement(
+            [RuleProposal(name, list(nodes), resources=members, added=[sid], exists=name in by_id)], rest=rest
+        )
     if present is not None and present.sids == (sid,):
-        return HaJudgement([RuleProposal(present.id, list(nodes), [sid], [], exists=True)])
+        return HaJudgement([RuleProposal(present.id, list(nodes), resources=[sid], added=[], exists=True)])
     name = free_rule_name(FOR_REPLICAS + sid.replace(":", "-"), lambda id: id not in by_id)
-    return HaJudgement([RuleProposal(name, list(nodes), [sid], [sid], exists=False)], rest=rest)
+    return HaJudgement([RuleProposal(name, list(nodes), resources=[sid], added=[sid], exists=False)], rest=rest)

@@ -22,7 +22,7 @@ from .rule import node_rule_of
 from .wish import Layout
 
 
-class Action(enum.Enum):
+class Operation(enum.Enum):
     MOVE_DISKS = "move_disks"
     MIGRATE = "migrate"
     REPLICATE = "replicate"
@@ -31,7 +31,7 @@ class Action(enum.Enum):
 
 
 @dataclass(frozen=True, slots=True)
-class Step:
+class LayoutStep:
     """One operation on the guest.
 
     :ivar nodes: the target of a migration, the targets of the jobs that run or go, or the nodes of the HA rule. A rule
@@ -41,7 +41,7 @@ class Step:
     :ivar retries: whether the jobs have failed, and have to show that they work before anything depends on them.
     """
 
-    action: Action
+    action: Operation
     nodes: tuple[str, ...] = ()
     storage: str = ""
     disks: tuple[str, ...] = ()
@@ -50,12 +50,12 @@ class Step:
 
 def plan_steps(
     state: ClusterState, guest: Guest, config: GuestConfig, layout: Layout, proven: Collection[str]
-) -> list[Step]:
+) -> list[LayoutStep]:
     """Return the steps from the guest as it is to its layout; none if it has that.
 
     :param proven: the nodes whose replicas are seen to be complete.
     """
-    order = _Order(state, guest, config, layout, proven)
+    order = _Order(state, guest, config, layout=layout, proven=proven)
     order.retry_failing_jobs()
     if order.migrates_first:
         order.migrate()
@@ -77,28 +77,34 @@ class _Order:
     """
 
     def __init__(
-        self, state: ClusterState, guest: Guest, config: GuestConfig, layout: Layout, proven: Collection[str]
+        self, state: ClusterState, guest: Guest, config: GuestConfig, *, layout: Layout, proven: Collection[str]
     ) -> None:
-        self.steps: list[Step] = []
+        self.steps: list[LayoutStep] = []
         self.state = state
         self.layout = layout
         self.target = state.storage(layout.storage or "")
         self.node = guest.node
         self.disks = {disk.key: disk.storage for disk in config.disks if disk.attached and disk.storage is not None}
+        self._note_jobs(guest, proven)
+        self._note_rule(guest)
 
+    def _note_jobs(self, guest: Guest, proven: Collection[str]) -> None:
         # Nothing speeds up the removal of a job whose target is offline.
-        jobs = [job for job in state.jobs_of(guest.vmid) if not (job.removing and job.target in state.offline)]
+        jobs = [
+            job for job in self.state.jobs_of(guest.vmid) if not (job.removing and job.target in self.state.offline)
+        ]
         self.jobs = {job.target for job in jobs}
         self.failing = {job.target for job in jobs if job.fail_count and not (job.disabled or job.removing)}
         self.sound = {job.target for job in jobs if job.target in proven and not (job.fail_count or job.removing)}
-        self.outdated = {job.target for job in jobs if layout.settings.applied(job) != job}
+        self.outdated = {job.target for job in jobs if self.layout.settings.applied(job) != job}
         self.disabled = {job.target for job in jobs if job.disabled or job.removing}
 
-        rule = node_rule_of(state, guest)
+    def _note_rule(self, guest: Guest) -> None:
+        rule = node_rule_of(self.state, guest)
         is_ours = rule is not None and rule.is_for_replicas and guest.sid in rule.sids
         self.rule = frozenset(rule.nodes) if rule is not None and is_ours else frozenset()
         self.is_rule_strict = rule is not None and rule.strict
-        self.may_write_rule = guest.managed and (is_ours or (rule is None and layout.names_replicas))
+        self.may_write_rule = guest.managed and (is_ours or (rule is None and self.layout.names_replicas))
 
     # ------------------------------------------------ what is
 
@@ -135,7 +141,7 @@ class _Order:
         if self.layout.replicas and not self.local:
             self._restrict(self.layout.holders)
         copying = set() if target.shared else self.jobs - self.disabled
-        self.steps.append(Step(Action.MOVE_DISKS, _sorted(copying), storage=target.id, disks=keys))
+        self.steps.append(LayoutStep(Operation.MOVE_DISKS, _sorted(copying), storage=target.id, disks=keys))
         self.disks |= dict.fromkeys(keys, target.id)
         self.sound = copying
 
@@ -159,7 +165,7 @@ class _Order:
             self._restrict({self.node, *self.sound})
         elif self.rule:
             self._restrict(self.rule | {node})
-        self.steps.append(Step(Action.MIGRATE, (node,), storage=mapped))
+        self.steps.append(LayoutStep(Operation.MIGRATE, (node,), storage=mapped))
         for targets in (self.jobs, self.sound, self.outdated, self.disabled):
             if node in targets:
                 # A migration to a replica reverses its job.
@@ -201,7 +207,7 @@ class _Order:
 
     def _replicate(self, nodes: Collection[str], *, retries: bool = False) -> None:
         if nodes:
-            self.steps.append(Step(Action.REPLICATE, _sorted(nodes), retries=retries))
+            self.steps.append(LayoutStep(Operation.REPLICATE, _sorted(nodes), retries=retries))
             self.jobs.update(nodes)
             self.sound.update(nodes)
             self.outdated.difference_update(nodes)
@@ -215,12 +221,12 @@ class _Order:
         self.sound.difference_update(going)
         if self.local and self.sound and not (self.rule and self.rule.isdisjoint(going)):
             self._restrict({self.node, *self.sound})
-        self.steps.append(Step(Action.REMOVE_REPLICAS, going))
+        self.steps.append(LayoutStep(Operation.REMOVE_REPLICAS, going))
 
     def _restrict(self, nodes: Collection[str]) -> None:
         is_so = self.rule == frozenset(nodes) and (self.is_rule_strict or not nodes)
         if self.may_write_rule and not is_so:
-            self.steps.append(Step(Action.SET_RULE, _sorted(nodes)))
+            self.steps.append(LayoutStep(Operation.SET_RULE, _sorted(nodes)))
             self.rule = frozenset(nodes)
             self.is_rule_strict = True
 
