@@ -6,6 +6,7 @@ import pytest
 
 from tests.helpers.by_token import fails, succeeds, task
 from tests.helpers.client import Lab
+from tests.helpers.inprocess import Killed, LabSession
 from tests.helpers.lab_host import LabHost
 from tests.helpers.wire import scratch
 from tests.integration.advice import typed_what_the_census_says, variables_of
@@ -152,3 +153,25 @@ def test_a_node_that_has_forgotten_tasks_since_its_boot_may_have_stale_pages(has
         lab.advance(180)
     result = task(lab, "migrate", guest="200", target="pve2", shells=False)
     assert ("zfs-stale-pages" in result.get("msg", "")) is not has_booted
+
+
+@pytest.mark.parametrize(
+    ("module", "options"),
+    [("migrate", {"guest": "200", "target": "pve2"}), ("drain", {"node": "pve1", "take_over": True})],
+)
+def test_another_controller_makes_the_drop_of_a_killed_run(monkeypatch, module, options):
+    lab, post = lab_with_container(ha=True), LabSession.post
+
+    def die_after_request(session, path, *params, **more):
+        answer = post(session, path, *params, **more)
+        if path.endswith(("/migrate", "/relocate")):
+            raise Killed
+        return answer
+
+    with scratch(), monkeypatch.context() as patch, pytest.raises(Killed):
+        patch.setattr(LabSession, "post", die_after_request)
+        task(lab, module, **options)
+    lab.advance(900)
+    assert lab.cluster.guest(200).node == "pve2" and 200 in lab.cluster.nodes["pve1"].cached
+    succeeds(lab, module, **options)
+    assert 200 not in lab.cluster.nodes["pve1"].cached
