@@ -14,7 +14,7 @@ from ansible_collections.pve.mobility.plugins.plugin_utils.node_host import host
 
 from .site import TOKEN
 
-SCOPE = {"changed": False, "outside": {}, "outside_limit": {}, "batch": []}
+SCOPE = {"changed": False, "outside": {}, "outside_limit": {}, "excused": [], "excused_from_shared": [], "batch": []}
 AUTO = {"named": ["auto"]}
 ALL = {"groups": {"pve_nodes": ["pve1", "pve2", "pve3"]}}
 ALIAS = {"a": {"ansible_host": "forwarded"}}
