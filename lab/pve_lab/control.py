@@ -324,7 +324,7 @@ def execute(cluster: Cluster, node: Node, words: list[str], connected: bool = Tr
             try:
                 return {"exit": 0, "output": command(cluster, node, words[length:]) or ""}
             except Exit as end:
-                return {"exit": end.code, "output": end.reason}
+                return {"exit": end.code, "output": end.reason} | ({"stdout": end.stdout} if end.stdout else {})
             except ApiFault as fault:
                 return {"exit": 255, "output": f"{fault.reason}\n"}
     forms = sorted(name for name in _SHELL if name.partition(" ")[0] == words[0])

@@ -33,11 +33,15 @@ class Die(ApiFault):
 
 
 class Exit(Die):
-    """A program on a shell ends with an exit code other than 255; ``reason`` is all that it said."""
+    """A program on a shell ends with an exit code other than 255; ``reason`` is all that it said.
 
-    def __init__(self, code: int, text: str) -> None:
-        super().__init__(text)
+    :ivar stdout: the beginning of that, which goes to standard output.
+    """
+
+    def __init__(self, code: int, text: str, stdout: str = "") -> None:
+        super().__init__(stdout + text)
         self.code = code
+        self.stdout = stdout
 
 
 class BadParameters(ApiFault):

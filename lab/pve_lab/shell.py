@@ -80,7 +80,10 @@ def main(argv: list[str]) -> int:
     if "exit" not in said:
         print(said["error"], file=sys.stderr)
         return 127
-    (sys.stderr if said["exit"] else sys.stdout).write(str(said["output"]))
+    output = str(said["output"])
+    stdout = str(said.get("stdout", "")) if said["exit"] else output
+    sys.stdout.write(stdout)
+    sys.stderr.write(output.removeprefix(stdout))
     return int(str(said["exit"]))
 
 

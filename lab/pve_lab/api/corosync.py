@@ -13,6 +13,7 @@ from pve_lab.http.router import Call, check, route
 from pve_lab.pve import ssh_keys, votes
 from pve_lab.pve.cluster import Cluster
 from pve_lab.pve.node import Node
+from pve_lab.quorum_shell import NO_COROSYNC
 
 
 @route("GET", "/cluster/config/qdevice", permission=check("/", "Sys.Audit"))
@@ -42,7 +43,7 @@ def _switch(control: Control, fields: Mapping[str, Any]) -> None:
 def _require_corosync(node: Node) -> None:
     """A node of the lab that can be reached and is no member has stopped its corosync."""
     if node.up and not node.member:
-        raise Exit(1, "Cannot initialize CMAP service\n")
+        raise Exit(1, NO_COROSYNC)
 
 
 @shell_command("pvecm expected")
@@ -52,34 +53,6 @@ def set_expected(cluster: Cluster, node: Node, words: list[str]) -> None:
         raise Exit(1, "Unable to set expected votes: CS_ERR_INVALID_PARAM\n")
     lowered = cluster.file.setdefault("votes", {}).setdefault("expected", {})
     lowered |= {member.name: int(words[0]) for member in cluster.partition(node)}
-
-
-@shell_command("corosync-quorumtool")
-def quorumtool(cluster: Cluster, node: Node, _words: list[str]) -> str:
-    """``corosync-quorumtool -s``, without the lines about the ring."""
-    if len(cluster.nodes) == 1:
-        raise Exit(1, "Cannot initialize CMAP service\n")
-    _require_corosync(node)
-    device, expected, quorate = votes.qdevice(cluster), votes.expected(cluster, node), cluster.quorate(node)
-    lines = [
-        f"Quorate:          {'Yes' if quorate else 'No'}",
-        f"Expected votes:   {expected}",
-        f"Total votes:      {votes.total(cluster, node)}",
-        f"Quorum:           {expected // 2 + 1} {' ' if quorate else 'Activity blocked'}",
-        f"    Nodeid      Votes {'   Qdevice ' if device else ''}Name",
-    ]
-    for member in cluster.partition(node):
-        flags = "A,V,NMW" if votes.qdevice_votes_for(cluster, member) else "A,NV,NMW"
-        column = f"{'NR' if member.name in device['stopped'] else flags:>10} " if device else ""
-        name = member.name + " (local)" * (member is node)
-        lines.append(f"{member.nodeid:>10} {votes.of(cluster, member):>10} {column}{name}")
-    if device:
-        given = votes.of_qdevice(cluster) * votes.qdevice_votes_for(cluster, node)
-        lines.append(f"{0:>10} {given:>10}            Qdevice" + f" (votes {votes.of_qdevice(cluster)})" * (not given))
-    text = "".join(f"{line}\n" for line in lines)
-    if not quorate:
-        raise Exit(2, text)
-    return text
 
 
 @shell_command("pvecm updatecerts")

@@ -6,6 +6,7 @@ from __future__ import annotations
 
 from typing import Any
 
+import pve_lab.guests.list_shell  # pylint: disable=unused-import  # registers commands
 import pve_lab.guests.shell  # noqa: F401  # pylint: disable=unused-import  # registers commands
 from pve_lab.errors import BadParameters, Die
 from pve_lab.guests.config import Change, change_vm

@@ -60,6 +60,8 @@ class Cluster:
         """Called after a node joined or left the membership."""
         self.cached_quorum: dict[str, bool] = {}
         """What pvedaemon on each node last read. It only reads again when the members change (pmxcfs status.c)."""
+        self.ring = 5
+        """The number of corosync's ring, which grows with each change of the membership."""
         self.fs = Pmxcfs()
         self.nodes: dict[str, Node] = {}
         self.others: dict[str, Node] = {}
@@ -190,6 +192,7 @@ class Cluster:
 
     def _set_member(self, node: Node, member: bool) -> None:
         node.member = member
+        self.ring += 4
         if member:
             votes.joined(self)
         self.cache_quorum()
