@@ -131,7 +131,7 @@ def _plan_and_judge(state: ClusterState, node: str, policy: Policy) -> JudgedPla
     if placing.held and not source.online:
         why = UNREPORTED if source.status == "unknown" else dead_node_remedy(node)
         problems.append(f"{node} is {source.status}: {why}.")
-    findings = _findings_of_moves(placing, cluster_findings, policy)
+    findings = _findings_of_moves(placing, cluster_findings)
 
     held, causes, holding = _judge_held_guests(placing, source, policy)
     problems += holding
@@ -207,11 +207,9 @@ def _place_guests(state: ClusterState, node: str, policy: Policy) -> TargetSearc
     return placing
 
 
-def _findings_of_moves(placing: TargetSearch, cluster_findings: list[Finding], policy: Policy) -> list[Finding]:
+def _findings_of_moves(placing: TargetSearch, cluster_findings: list[Finding]) -> list[Finding]:
     """Return what is reported about the guests that have a target, and about the cluster."""
     findings = [finding for item in placing.placed.values() for finding in item.judged.findings]
-    # A rule that refuses a request does not hold a guest that the plan has placed in another way.
-    findings = [finding for finding in findings if not policy.judge.blocking([finding])]
     findings += cluster_findings
     return [finding for finding in findings if finding.id not in CONSENTS]
 
