@@ -20,6 +20,7 @@ COMMITS = {
     "1.10.0": "232e6dbf",
     "1.11.0": "1c78b20b",
     "1.12.0": "6a8ef909",
+    "2.0.0": "1f95064b",
 }
 LAST = list(COMMITS)[-1]
 KEPT = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "pve.mobility/witness")
