@@ -5,4 +5,6 @@ minor_changes:
     HA-managed guest, and its ``--check`` sees all steps. Copy ``site.yml`` again. The old one still works.
   - apply - moves the disks of a template that has no linked clones.
 bugfixes:
-  - replication_job, replication_policy - on Proxmox VE 8.4, report a missing Datastore.Allocate before the first write, and in check mode.
+  - >-
+    replication_job, replication_policy, recover_node - on Proxmox VE 8.4, report a missing Datastore.Allocate before the first write, and
+    in check mode, as on 9. Work as root there.

@@ -11,3 +11,47 @@
 #   traits, release_was      words for the cluster and the login, and a pattern for why the release was wrong
 # No condition goes by what the checkout has printed: it would excuse itself.
 # `page` is a phrase under "From <release>" in docs/docsite/rst/updating.rst. A mere warning needs none.
+
+other nodes show whether a login that fails is the only one:
+  from: 2.0.0
+  harm: An encrypted disk is stored in clear text.
+  page: if a failed read or login could hide
+  kinds: [logins, warnings]
+  commands: [migrate, move_disk, preflight, replication_job]
+  shows: logs in to|more of 'Checks that need the shell of'
+  at_most: 5
+
+these logins take their timeouts:
+  from: 2.0.0
+  harm: An encrypted disk is stored in clear text.
+  page: if a failed read or login could hide
+  kinds: [slower]
+  commands: [replication_job]
+  along_with: logs in to
+  shows: takes
+  at_most: 100
+
+a disk move says that it may not run the jobs:
+  from: 2.0.0
+  harm: No other node has the moved disk.
+  kinds: [warnings]
+  commands: [move_disk]
+  shows: more of 'The moved disks of have no'
+  at_most: 1
+
+check mode knows the privilege that 8.4 asks for:
+  from: 2.0.0
+  harm: Check mode is green, and the run fails.
+  page: a token that may not change replication jobs is refused before any change
+  kinds: [fails]
+  commands: [replication_job]
+  shows: Datastore\.Allocate on /storage is needed
+
+a recovery that lacks it is refused, and does not fail half way:
+  from: 2.0.0
+  harm: Guests start while their replication cannot be held.
+  page: a token that may not change replication jobs is refused before any change
+  kinds: [key, "off"]
+  commands: [recover_node]
+  along_with: lacks failure\.guests
+  shows: lacks failure\.(changed|guests)|off after recover_node

@@ -83,9 +83,9 @@ def test_the_ha_manager_does_not_look_at_memory() -> None:
 
 
 def test_a_replica_is_as_old_as_its_last_run() -> None:
-    copies = (job("pve2", last_sync=NOW - 900), job("pve3", last_sync=NOW - 60))
+    copies = (job("pve2", last_sync=NOW - 3000), job("pve3", last_sync=NOW - 1000))
     (restart,) = of(cluster(config={"scsi0": "tank:vm-104-disk-0,size=32G"}, replication_jobs=copies)).restarts
-    assert (restart.target, restart.loss, restart.fate) == ("pve3", 60, RestartFate.STARTS)
+    assert (restart.target, restart.loss, restart.fate) == ("pve3", 1000, RestartFate.STARTS)
 
 
 def test_the_ha_manager_does_not_look_for_replicas() -> None:

@@ -81,7 +81,11 @@ FLEECED = (BackupJob("daily", storage="nfs", everything=True, fleecing="tank"), 
 
 
 @pytest.mark.parametrize(
-    ("guest", "losses"), [(VM, ["104 billing-db is backed up by job daily on pve1, but not on pve2"]), (CT, [])]
+    ("guest", "losses"),
+    [
+        (VM, ["104 billing-db is backed up by job daily on pve1, but not on pve2, which cannot use storage tank"]),
+        (CT, []),
+    ],
 )
 def test_only_the_backup_of_a_vm_needs_the_storage_for_fleecing(guest, losses):
     away = replace(guest, node="pve2")

@@ -452,6 +452,7 @@ def test_containers_of_8_4_have_no_precondition() -> None:
         501, "not implemented", None, "GET", "/x", "pve1"
     )
     session.answers["/nodes/pve1/lxc/100/status/current"] = {"status": "running"}
+    session.answers["/storage"] = []
     assert decide_move(session, ask()).mode == "restart"
 
 

@@ -187,10 +187,10 @@ def test_a_schedule_that_one_job_has_needs_no_validation():
     assert ANALYZE not in session.asked
 
 
-@pytest.mark.parametrize(("version", "kind"), [(None, "permission"), ({"version": "8.4"}, None)])
-def test_an_unknown_release_counts_as_the_newest(version, kind):
+@pytest.mark.parametrize(("version", "needed"), [(None, "VM.Replicate"), ({"version": "8.4"}, "Datastore.Allocate")])
+def test_an_unknown_release_counts_as_the_newest(version, needed):
     error = raised(read.check_rights, Canned({"/version": version, RIGHTS: {}}), [VM])
-    assert (error and error.kind) == kind
+    assert error.kind == "permission" and needed in error.message
 
 
 def test_only_an_error_about_the_schedule_calls_it_invalid():
