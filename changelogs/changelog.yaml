@@ -2490,7 +2490,7 @@ releases:
         checks, placement rules and ``max_pause`` with which the guests have left.
         Run your own playbook with ``-e rolling_upgrade_homing=end``, or add the ``drop_safeguards``
         that the message names.
-      - rolling_upgrade - each run ends with a look at all guests. It fails if one
+      - rolling_upgrade - each run ends with a check of all guests. It fails if one
         that ran before is off, and with ``homing`` also if HA has recovered one on
         another node. A node that failed between two rounds or during the last migrations
         went unnoticed. Start the guest or migrate it back, and run the upgrade again,
