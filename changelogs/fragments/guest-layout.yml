@@ -6,5 +6,5 @@ minor_changes:
   - apply - moves the disks of a template that has no linked clones.
 bugfixes:
   - >-
-    replication_job, replication_policy, recover_node - on Proxmox VE 8.4, report a missing Datastore.Allocate before the first write, and
+    replication_job, replication_policy - on Proxmox VE 8.4, report a missing Datastore.Allocate before the first write, and
     in check mode, as on 9. Work as root there.

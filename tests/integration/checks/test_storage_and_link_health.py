@@ -113,7 +113,7 @@ def test_a_vm_that_is_off_minutes_after_its_move_was_not_killed_by_it(after_s, s
         assert sum("powered itself off" in text for text in result["warnings"]) == 2
 
 
-def test_such_a_vm_does_not_stop_an_upgrade():
+def test_such_a_vm_stops_an_upgrade_like_one_that_never_moved():
     lab = cluster({100: {"node": "pve1", "disk": "nas:1G"}}, NAS, node_defaults={"release": "9.1", "upgrade": "9.2"})
     powers_off(lab, 100, "pve2", 200)
 
@@ -121,7 +121,9 @@ def test_such_a_vm_does_not_stop_an_upgrade():
         lab.advance(150 if world.node_of(lab, 100) == "pve2" else 0)
 
     with connected(lab):
-        Job(lab, nodes=["pve1"], to=["pve2"], before_step=before_step).succeed()
+        stopped = Job(lab, nodes=["pve1"], to=["pve2"], before_step=before_step).run()
+        assert "100 vm100 (stopped on pve2) ran before and does not run now" in stopped.error
+        Job(lab, nodes=["pve1"], to=["pve2"], accept_checks=["guests"]).succeed()
     assert 100 not in lab.cluster.nodes["pve2"].running
 
 

@@ -46,12 +46,3 @@ check mode knows the privilege that 8.4 asks for:
   kinds: [fails]
   commands: [replication_job]
   shows: Datastore\.Allocate on /storage is needed
-
-a recovery that lacks it is refused, and does not fail half way:
-  from: 2.0.0
-  harm: Guests start while their replication cannot be held.
-  page: a token that may not change replication jobs is refused before any change
-  kinds: [key, "off"]
-  commands: [recover_node]
-  along_with: lacks failure\.guests
-  shows: lacks failure\.(changed|guests)|off after recover_node

@@ -31,7 +31,7 @@ from ..locate import find_node
 from ..move.repeated import after_success
 from ..node.host import Host
 from ..node.last_seen import was_member
-from ..replication.read import check_rights
+from ..replication.read import knows_vm_replicate, require_vm_replicate
 from ..replication.writes import write_job_change
 from ..rights import read_rights, require_privileges
 from .context import Recovery, read_state
@@ -135,11 +135,14 @@ def _with_exact_names(request: RecoveryRequest, state: ClusterState, node: str) 
 
 
 def _require_rights_to_jobs(session: Session, state: ClusterState, jobs: Iterable[ReplicationJob]) -> None:
-    """Require the privileges to change the replication jobs, as far as their guests exist."""
+    """Require the privileges to change the replication jobs, as far as their guests exist.
+
+    On 8.4, that takes an administrator. A token then recovers the guests without jobs, before the first hold fails.
+    """
     guests = {state.guest(job.guest) for job in jobs}
     replicated = list(filter(None, guests))
-    if replicated:
-        check_rights(session, replicated)
+    if replicated and knows_vm_replicate(session):
+        require_vm_replicate(session, replicated)
 
 
 def _carry_out(recovery: Recovery, before: ClusterState, *, was_recorded: bool) -> None:
