@@ -147,8 +147,14 @@ class Rehearsal:
                 raise TaskFailed(describe_failing_job(guest, replica), guest=guest.vmid, job=replica.job.id)
 
     def _require_nodes_online(self) -> None:
-        copying = (step for step in self.plan.steps if step.action in (Operation.MOVE_DISKS, Operation.REPLICATE))
-        for node in sorted(self.state.offline.intersection(node for step in copying for node in step.nodes)):
+        """A replica on an offline node cannot be checked after a migration, and cannot replace another one."""
+        needed: set[str] = set()
+        for step in self.plan.steps:
+            if step.action in (Operation.MOVE_DISKS, Operation.REPLICATE):
+                needed.update(step.nodes)
+            elif step.action in (Operation.MIGRATE, Operation.REMOVE_REPLICAS):
+                needed.update(self.plan.layout.replicas)
+        for node in sorted(self.state.offline & needed):
             what = f"{self.guest.label} cannot be replicated to {node}, which is offline"
             raise NodeUnreachable(f"{what}. Run this again when it is back, or choose other replicas.", node=node)
 
@@ -186,7 +192,8 @@ class Rehearsal:
         self.state = with_guest(self.state, after)
         if work.restarts:
             self.state = with_guest_started(self.state, self.guest.vmid)
-        size = sum(move.needs.least for move in moves)
+        # What a thin pool holds is all that a later migration knows of the data in its volumes.
+        size = sum(move.needs.most if move.target.can.filled_by_mirror else move.needs.least for move in moves)
         self.state = with_space_taken(self.state, step.storage, self.guest.node, size)
         jobs = self.state.jobs_of(self.guest.vmid)
         copies = cost_of_copies(self.state, self.guest, [job for job in jobs if job.target in step.nodes])

@@ -59,7 +59,10 @@ def state_after_disk_moves(before: ClusterState, moves: Sequence[DiskMove]) -> C
         kind = "subvol" if config.type == "lxc" and move.target.type == ZFS else move.format
         disks.append(replace(disk, storage=storage, volid=volid, base=None, size=move.size, format=kind))
         reserved.pop(disk.key, None)
-        if move.volume is not None and move.volume.used is not None:
+        if move.target.can.filled_by_mirror:
+            # LVM-thin only reports what its whole pool holds.
+            used.pop(disk.key, None)
+        elif move.volume is not None and move.volume.used is not None:
             used[disk.key] = move.volume.used
         if not move.delete and disk.kind is not DiskKind.CLOUDINIT:
             # An unused disk has no options, so replicate=0 is lost.
