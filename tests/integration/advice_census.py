@@ -49,7 +49,7 @@ def census(root: Path = CHECKOUT) -> set[tuple[str, str]]:
     for folder in ("plugins", "playbooks", "roles"):
         for path in (root / folder).rglob("*"):
             name = str(path.relative_to(root)).removeprefix("plugins/module_utils/")
-            found |= {(name, form) for text in _texts_of_file(path) for form in forms(text)}
+            found |= {(name, form) for text in texts_of_file(path) for form in forms(text)}
     return found
 
 
@@ -78,7 +78,7 @@ def is_form_of(form: str, command: str) -> bool:
     return re.search(pattern.replace(re.escape(EITHER), "(qm|pct)").replace("…", ""), command) is not None
 
 
-def _texts_of_file(path: Path) -> Iterator[str]:
+def texts_of_file(path: Path) -> Iterator[str]:
     if path.suffix == ".py" and path.parent.name not in ("doc_fragments", "files") and path.name != "anonymize.py":
         yield from _texts(ast.parse(path.read_text(encoding="utf-8")))
     elif path.suffix in (".yml", ".j2") and path.parent.name != "meta" and "plugins" not in path.parts[-3:]:

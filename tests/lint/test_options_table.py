@@ -1,30 +1,39 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Each option of a core module has a row in ``tests/integration/options/table.py``."""
-
-from importlib import import_module
+"""The tables in ``tests/integration/options`` have each option of a core module, each value, and each way out."""
 
 import pytest
-from ansible.plugins.loader import fragment_loader
-from ansible.utils.plugin_docs import get_docstring
 
-from tests.helpers.as_user import MODULES
-from tests.helpers.worker import load_ansible
+from tests.integration.options.census import CORE, named_options, options_of, special_values
 from tests.integration.options.table import CONNECTION, TABLE
+from tests.integration.options.values_table import all_rows
+from tests.integration.options.ways_table import WAYS
 from tools.area import CHECKOUT
 
-CORE = ("migrate", "move_disk", "replication_job", "preflight")
 NAMED_TESTS = [
-    (option, row) for rows in (CONNECTION, *TABLE.values()) for option, row in rows.items() if isinstance(row, str)
+    (option, row)
+    for rows in (CONNECTION, *TABLE.values(), *WAYS.values())
+    for option, row in rows.items()
+    if isinstance(row, str) and "::" in row
 ]
 
 
 @pytest.mark.parametrize("module", CORE)
 def test_each_option_has_a_row(module):
-    load_ansible()
-    file = import_module(f"{MODULES}.{module}").__file__
-    options = set(get_docstring(file, fragment_loader)[0]["options"])
-    assert options == TABLE[module].keys() | CONNECTION.keys()
+    assert options_of(module).keys() == TABLE[module].keys() | CONNECTION.keys()
+
+
+@pytest.mark.parametrize("module", CORE)
+def test_each_value_with_a_meaning_of_its_own_has_a_row(module):
+    for option, rows in all_rows()[module].items():
+        if not isinstance(rows[0], str):
+            wanted = set(map(repr, special_values(options_of(module)[option])))
+            assert wanted <= {repr(row.value) for row in rows}, f"Add a row for {option} to values_table.py."
+
+
+def test_each_option_that_a_message_names_has_a_row():
+    rows = {(file, option) for file, keys in WAYS.items() for key in keys for option in key.split()}
+    assert named_options() == rows
 
 
 @pytest.mark.parametrize(("option", "name"), NAMED_TESTS)

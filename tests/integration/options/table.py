@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A row for each option of the four core modules: what differs from a run without it, or the test that shows that."""
+"""A row for each option of the core modules: what differs from a run without it, or the test that shows that."""
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
@@ -57,6 +57,7 @@ USUAL = {
     "migrate": {"guest": "100", "target": "pve2"},
     "move_disk": {"guest": "100", "disk": "scsi0", "storage": "local"},
     "replication_job": {"guest": "100", "target": "pve2"},
+    "guest_layout": {"guest": "100"},
     "preflight": {"guest": "100", "target": "pve2"},
 }
 
@@ -231,7 +232,7 @@ TABLE = {
     },
     "move_disk": {
         "guest": Row("101", storages, "local nas tank", "tank nas"),
-        "disk": Row("all", storages, "local nas", "local local", {"delete": True}),
+        "disk": Row(["all"], storages, "local nas", "local local", {"delete": True}),
         "from_storage": Row("nas", storages, "local local", "tank local", {"disk": "all", "delete": True}),
         "storage": Row("fast", storages, "local nas tank", "fast nas tank"),
         "format": Row("qcow2", sent("format"), None, "qcow2"),
@@ -283,6 +284,28 @@ TABLE = {
         ),
         "wait": Row(False, copies, [], ["replica"], {"state": "absent"}, REPLICA),
         "timeout": Row("90s", kind, None, "timeout", {"wait_for_sync": True, "rate": "5"}, ends=(OK, "timeout")),
+    },
+    "guest_layout": {
+        "guest": Row("101", node_of(101), "pve1", "pve2", {"node": "pve2"}),
+        "node": Row("pve2", node_of(100), "pve1", "pve2"),
+        "storage": Row("fast", storages, "tank nas", "fast fast"),
+        "replicas": Row(["pve2"], copies, [], ["replica"]),
+        "schedule": Row("22:30", jobs("schedule"), ["02:00"], ["22:30"], guest=REPLICA),
+        "rate": Row("80", jobs("rate"), [None], [80], guest=REPLICA),
+        "allow_stop": Row(
+            True, ran("move_volume"), False, True, {"guest": "200", "storage": "fast"}, ends=("invalid", OK)
+        ),
+        "accept": Row(
+            ["placement-strict"],
+            node_of(100),
+            "pve1",
+            "pve2",
+            {"node": "pve2", "placement": APART},
+            cluster=BESIDE,
+            ends=("blocked", OK),
+        ),
+        "placement": Row(APART, node_of(100), "pve2", "pve1", {"node": "pve2"}, cluster=BESIDE, ends=(OK, "blocked")),
+        "timeout": Row("90s", kind, None, "timeout", {"replicas": ["pve2"], "rate": "5"}, ends=(OK, "timeout")),
     },
     "preflight": {
         "scope": Row("move", fails, False, True, {"guest": None, "target": None}, ends=(OK, "invalid")),
