@@ -83,7 +83,8 @@ def run(lab, call):
 def has_lost_failover(call):
     """Return whether the guest survives the loss of its node before the call, but not right after it.
 
-    A migration, and a token that cannot see HA's rules, only have to leave some node that works.
+    A migration, and a token that cannot see HA's rules, only have to leave some node that works. That token cannot
+    know whether a rule allows the node.
     """
 
     def after_call():
@@ -92,9 +93,9 @@ def has_lost_failover(call):
 
     if not call.cluster["guests"][GUEST].get("ha"):
         return False
-    if call.privileges and "rules" in call.cluster["ha"] and call.module == "replication_job":
-        return False
     is_blind = call.privileges and (call.module == "replication_job" or call.options["storage"] == "near")
+    if is_blind and "rules" in call.cluster["ha"]:
+        return False
     enough = any if call.module == "migrate" or is_blind else all
     return not enough(survivals(after_call, GUEST)) and survives(partial(start, call), GUEST)
 
@@ -152,7 +153,9 @@ def losses(lab, call):
     untouched = start(call)
     untouched.advance(lab.now - untouched.now)
     lost = protections(untouched) - protections(lab)
-    if call.options.get("state") == "absent" or is_shared_instead(untouched, lab, GUEST):
+    # A job copies a moved disk to an offline node when that is back.
+    waits = call.module == "move_disk" and call.cluster["guests"][GUEST].get("replicate") == [call.offline]
+    if call.options.get("state") == "absent" or waits or is_shared_instead(untouched, lab, GUEST):
         lost.discard((GUEST, "replica"))
     return {f"{vmid} has lost its {what}" for vmid, what in lost}
 

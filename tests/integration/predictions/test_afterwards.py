@@ -13,6 +13,7 @@ from tests.integration.predictions.draw_calls import draw_call, draw_failover_ca
 
 FOUND = (7, 70, 201, 225, 241, 274, 317, 343, 346, 363, 371, 390)
 """The seeds that have found a fault."""
+FOUND_BY_FAILOVERS = (265, 482)
 
 
 def assert_nothing_breaks(seeds, draw=draw_call):
@@ -27,8 +28,10 @@ def test_random_calls(first):
     assert_nothing_breaks(range(first, first + 50))
 
 
+@pytest.mark.always
 def test_calls_that_have_found_a_fault():
     assert_nothing_breaks(FOUND)
+    assert_nothing_breaks(FOUND_BY_FAILOVERS, draw_failover_call)
 
 
 def test_a_job_that_breaks_without_a_finding_is_noticed():

@@ -32,12 +32,17 @@ def with_removals_behind_rules(
     return [replace(plan, awaits_rule=True) if plan.guest.sid in waiting else plan for plan in plans]
 
 
-def nodes_for_rule(plan: GuestPlan, declared: tuple[str, ...]) -> tuple[str, ...]:
-    """Return the nodes that the guest's rule may name now: the declared ones, or until then those with a copy."""
-    if not plan.wait_before_removal:
-        return declared
-    copied = (job.target for job in plan.before.values() if not job.removing and (job.last_sync or not job.seen))
-    return tuple(sorted({plan.guest.node, *copied}))
+def nodes_for_rule(plan: GuestPlan, declared: tuple[str, ...], present: HaRule | None) -> tuple[str, ...]:
+    """Return the nodes that the guest's rule may name now: the declared ones, or until then those with a copy.
+
+    :param present: the rule for its replicas that the guest has.
+    """
+    copied = {job.target for job in plan.before.values() if not job.removing and (job.last_sync or not job.seen)}
+    if plan.wait_before_removal:
+        return tuple(sorted({plan.guest.node, *copied}))
+    if present is not None and copied.intersection(declared):
+        return tuple(name for name in declared if name in {plan.guest.node, *copied, *present.nodes})
+    return declared
 
 
 def _lacks_first_copy(plan: GuestPlan) -> bool:
