@@ -13,7 +13,7 @@ from ..common.quantity import format_short_list, join_with_and, singular_or_plur
 from ..model.ha.ha_config import NODES
 from ..model.state import ClusterState
 from ..model.verdicts.protection import failover_nodes, recovery_choices
-from ..model.verdicts.replica import replicated_disks
+from ..model.verdicts.replica import dataset_of, replicated_disks
 from .finding import Finding, Kind, Severity
 from .unjudged import unread_refusal
 
@@ -99,6 +99,8 @@ def _no_node_left(before: ClusterState, after: ClusterState, had: list[str]) -> 
     (guest,) = before.guests
     by_replica = nodes_with_disks(after, [node.name for node in after.nodes])
     way = "keep its disks on shared storage, or remove it from HA"
+    if left_out := _disks_left_out(after):
+        way = f"remove replicate=0 from {join_with_and(left_out)}, {way}"
     if by_replica:
         # Proxmox VE creates no job for a guest that has no disk on ZFS yet.
         how = "" if replicated_disks(before, guest.vmid) else " (name it in replicas of guest_layout)"
@@ -108,6 +110,13 @@ def _no_node_left(before: ClusterState, after: ClusterState, had: list[str]) -> 
         " has its disks"
     )
     return _refusal(after, message, way, had, by_replica=by_replica)
+
+
+def _disks_left_out(state: ClusterState) -> list[str]:
+    """Return the keys of the one guest's disks on local ZFS that no job may copy."""
+    (config,) = state.guest_configs
+    on_zfs = (disk for disk in config.disks if disk.attached and dataset_of(state, disk.volid))
+    return [disk.key for disk in on_zfs if not disk.replicate]
 
 
 def _ways_to_restrict(after: ClusterState, holders: list[str]) -> str:

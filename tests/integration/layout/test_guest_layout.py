@@ -9,6 +9,8 @@ from tests.helpers.client import Lab
 from tests.helpers.wire import scratch
 from tests.integration.layout.wishes import place_of, rule_nodes
 
+pytestmark = pytest.mark.plain_cluster("disks")
+
 ZFS = {"type": "zfspool", "content": "images,rootdir", "sparse": True, "size": "100G"}
 TOKEN = {"features": ["everyday", "ha"], "shells": False}
 ON_CEPH, REPLICATED = {"disk": "ceph:1G"}, {"disk": "tank:1G", "replicate": ["pve2"]}
@@ -140,3 +142,14 @@ def test_apply_moves_a_template_without_linked_clones(has_clone):
     wanted = {"zfs_storage_standard": {"tank": {"state": "absent", "move_to": "fast"}}}
     (fails if has_clone else succeeds)(lab, "apply", wanted=wanted, allow=["moves", "removals"])
     assert place_of(lab)[1]["scsi0"].partition(":")[0] == ("tank" if has_clone else "fast")
+
+
+def test_a_disk_that_no_job_may_copy_is_named():
+    guest = {"node": "pve1", "ha": True, "disks": {"scsi0": "shared:1G", "scsi1": "shared:1G,replicate=0"}}
+    lab = Lab.from_dict({"nodes": ["pve1", "pve2", "pve3"], "guests": {100: guest}})
+    wish = {"guest": "100", "storage": "local-zfs", "replicas": ["pve2"]}
+    lab.advance(60)
+    assert "remove replicate=0 from scsi1" in fails(lab, "guest_layout", **wish)
+    disk = lab.get("/nodes/pve1/qemu/100/config")["scsi1"]
+    lab.put("/nodes/pve1/qemu/100/config", {"scsi1": disk.replace("replicate=0", "replicate=1")})
+    assert succeeds(lab, "guest_layout", **wish)["replicas"] == ["pve2"]
