@@ -19,12 +19,15 @@ from importlib import import_module
 from pathlib import Path
 from unittest import mock
 
+from tests.helpers.uneven import DIFFERENCES, VARIABLE
 from tools.area import BUILD, locked
 
 SECTIONS = sorted(
     path.stem for path in Path(__file__).parent.glob("*.py") if "\ndef measure(" in path.read_text("utf-8")
 )
 RESULT = BUILD / "bench.json"
+_PLAIN = {VARIABLE: " ".join(DIFFERENCES)}
+"""A figure holds for the cluster that its section describes."""
 
 
 def main(arguments: list[str]) -> int:
@@ -50,7 +53,7 @@ def run_section(name: str, tiny: bool) -> int:
     if not tiny:
         _save(name, {})
     # A note that one section leaves in the state folder would cost the next one requests.
-    with tempfile.TemporaryDirectory() as state, mock.patch.dict(os.environ, XDG_STATE_HOME=state):
+    with tempfile.TemporaryDirectory() as state, mock.patch.dict(os.environ, _PLAIN, XDG_STATE_HOME=state):
         figures = section.measure(tiny)
     wrong = [key for key in getattr(section, "MUST_BE_ZERO", ()) if figures[key]]
     for key, value in figures.items():

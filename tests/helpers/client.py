@@ -12,6 +12,7 @@ from typing import Any, cast
 
 from pve_lab.http.gateway import Answer, Fate, Gateway, Request
 from pve_lab.pve.cluster import Cluster
+from tests.helpers.uneven import uneven
 
 __all__ = ["Answer", "Cut", "Fate", "Lab"]
 
@@ -46,7 +47,7 @@ class Lab:
     def from_dict(cls, description: Mapping[str, Any]) -> Lab:
         from pve_lab.cluster_file import load
 
-        return cls(load(dict(description)))
+        return cls(load(uneven(description)))
 
     @classmethod
     def from_file(cls, path: str | Path) -> Lab:

@@ -19,8 +19,10 @@ from typing import Any
 
 import yaml
 
+from pve_lab import node_hosts
 from tests.helpers.ready import run, start_lab
 from tests.helpers.schema import PATHS, Schema
+from tests.helpers.uneven import uneven, with_domain
 from tools.area import AREA, CHECKOUT
 
 INTEGRATION = CHECKOUT / "tests" / "integration"
@@ -117,7 +119,7 @@ def running_lab(
     AREA.mkdir(parents=True, exist_ok=True)
     if isinstance(cluster, Mapping):
         path = AREA / f"cluster-{os.getpid()}.yml"
-        path.write_text(yaml.safe_dump(dict(cluster), sort_keys=False), encoding="utf-8")
+        path.write_text(yaml.safe_dump(uneven(cluster), sort_keys=False), encoding="utf-8")
     else:
         path = cluster
     kept = [f"--state={state}"] if state else []
@@ -176,6 +178,14 @@ def play(
     command += ["-e", json.dumps(given)]
     done = run(command, folder, {**controller(lab), **(environment or {})}, HUNG)
     return Outcome(done.returncode, done.stdout + done.stderr)
+
+
+def inventory_of(lab: Lab, folder: Path) -> Path:
+    """Write an inventory with the nodes of a lab, for SSH."""
+    path = node_hosts.write(folder, lab.info["control"], lab.info["nodes"])
+    hosts = json.loads(path.read_bytes())["pve_nodes"]["hosts"]
+    path.write_text(json.dumps({"pve_nodes": {"hosts": with_domain(hosts)}}), encoding="utf-8")
+    return path
 
 
 def controller(lab: Lab) -> dict[str, str]:

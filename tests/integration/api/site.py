@@ -8,6 +8,7 @@ from pathlib import Path
 from pve_lab.handout import write_inventory
 from tests.helpers.harness import HUNG, Outcome, controller
 from tests.helpers.ready import run
+from tests.helpers.uneven import with_domain
 
 
 class Site:
@@ -36,7 +37,8 @@ class Site:
         return str(self.folder / name)
 
     def run(self, *words, nodes=None, others=None, environment=None):
-        groups = {"pve_nodes": {"hosts": self.hosts if nodes is None else nodes}, "others": {"hosts": others or {}}}
+        nodes = with_domain(self.hosts) if nodes is None else nodes
+        groups = {"pve_nodes": {"hosts": nodes}, "others": {"hosts": others or {}}}
         command = ["ansible-playbook", "-i", self.write("inventory.json", groups), *words]
         return self.type(command, environment)
 

@@ -40,6 +40,7 @@ def run(case: Case, rights: list[Grant], folder: Path, check: bool = False) -> O
 
 
 @pytest.mark.parametrize("id", IDS)
+@pytest.mark.plain_cluster("disks")
 def test_a_module_needs_what_the_table_says(id: str, tmp_path: Path) -> None:
     case = next((case for case in cases(tmp_path) if case.id == id), None)
     assert case is not None, f"no case for {id}: add one to privilege_cases.py"

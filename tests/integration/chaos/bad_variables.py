@@ -22,8 +22,7 @@ from typing import Any
 
 import yaml
 
-from pve_lab.node_hosts import write
-from tests.helpers.harness import Lab, play, running_lab
+from tests.helpers.harness import Lab, inventory_of, play, running_lab
 from tests.integration.chaos.bad_input import CLUSTER, WRONG, Refusal
 from tools.area import CHECKOUT, QUICK
 from tools.tree import sync
@@ -103,7 +102,7 @@ def tried(seed: int, count: int) -> Iterator[Refusal]:
     ]
     values = [value for value in WRONG if _sendable(value)]
     with running_lab(CLUSTER, 100.0) as lab, tempfile.TemporaryDirectory() as folder:
-        inventory = write(Path(folder), lab.info["control"], lab.info["nodes"])
+        inventory = inventory_of(lab, Path(folder))
         for name, prefix, names in itertools.islice(itertools.cycle(known), count):
             given = {key: value for key, value in GOOD.get(name, {}).items() if key in names}
             given |= {dice.choice(sorted(names)): dice.choice(values) for _one in range(dice.choice((1, 1, 2)))}

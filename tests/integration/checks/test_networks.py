@@ -13,12 +13,11 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import
     deserialize_snapshot,
     serialize_snapshot,
 )
-from pve_lab.node_hosts import write
 from pve_lab.snapshot import document
 from tests.helpers import by_token, drift_case, recovery_case
 from tests.helpers.by_token import fails, session_of, sh, succeeds, task
 from tests.helpers.client import Lab
-from tests.helpers.harness import play, running_lab
+from tests.helpers.harness import inventory_of, play, running_lab
 from tests.helpers.inprocess import reading
 from tests.helpers.session import snapshot
 
@@ -135,6 +134,7 @@ def test_a_list_that_has_everything_costs_no_request_and_no_login(name):
     assert special.cluster.faults.shell("pve2", "ip -details address show") is not None
 
 
+@pytest.mark.plain_cluster("limits")
 def test_a_move_on_a_cluster_as_installed_is_quiet_and_the_audit_is_not():
     lab = start({}, network=None, guests={100: VM | {"ha": True}}, ha={"settled": True})
     result = move(lab)
@@ -319,7 +319,7 @@ def test_the_role_asks_the_nodes_of_the_inventory(tmp_path):
     playbook.write_text(f"- {{hosts: localhost, gather_facts: false, roles: [{role}]}}\n")
     second = {"eno2": BROKEN["pending"][0]}
     with running_lab(described(ADDRESSES["loopback"], second=second, network=None, faults=[NO_REPORT])) as lab:
-        outcome = play(playbook, lab, inventory=write(tmp_path, lab.info["control"], lab.info["nodes"]))
+        outcome = play(playbook, lab, inventory=inventory_of(lab, tmp_path))
         assert outcome.code == 2, outcome.text
         assert "10.9.0.2 is configured, but not applied" in outcome and "pve1 has no" not in outcome, outcome.text
         assert "(pvesh set /nodes/pve2/network)" in outcome, outcome.text

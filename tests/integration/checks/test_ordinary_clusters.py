@@ -107,6 +107,7 @@ def test_the_remedy_for_shared_storage_that_the_target_lacks_works() -> None:
     ("storage", "option", "copied"),
     [(RBD, {"data-pool": "ec"}, True), (ZFS, {"blocksize": "64k"}, True), (RBD, {"krbd": 1}, False)],
 )
+@pytest.mark.plain_cluster("disks")
 def test_a_disk_is_copied_unless_both_ids_store_it_alike(storage: Any, option: Any, copied: bool) -> None:
     lab = start({"disk": "fast:1G", "running": False}, storages={"fast": storage, "bulk": storage | option})
     options = {"guest": 100, "disk": "scsi0", "storage": "bulk", "delete": True}

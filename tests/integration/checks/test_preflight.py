@@ -14,7 +14,7 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import PARTS
 from pve_lab.node_hosts import write
-from tests.helpers.harness import INTEGRATION, Lab, play, running_lab
+from tests.helpers.harness import INTEGRATION, Lab, inventory_of, play, running_lab
 from tools.area import CHECKOUT
 
 TROUBLED = CHECKOUT / "lab" / "pve_lab" / "clusters" / "troubled.yml"
@@ -163,7 +163,7 @@ def test_an_upgrade_does_not_begin_where_the_audit_blocks(tmp_path: Path) -> Non
     """What is wrong with the cluster itself, and not with a guest, stops it before anything is planned."""
     cluster = {"nodes": ["pve1", "pve2", "pve3"], "datacenter": {"migration": {"network": "192.0.2.0/24"}}}
     with running_lab(cluster) as lab:
-        inventory = write(tmp_path / "hosts", lab.info["control"], lab.info["nodes"])
+        inventory = inventory_of(lab, tmp_path / "hosts")
         outcome = play(CHECKOUT / "playbooks" / "rolling_upgrade.yml", lab, "--check", inventory=inventory)
         assert outcome.code == 2, outcome.text
         assert "The audit found" in outcome and "network-no-address" in outcome, outcome.text

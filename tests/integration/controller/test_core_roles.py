@@ -7,6 +7,7 @@ import re
 import pytest
 
 from tests.helpers.harness import running_lab
+from tests.helpers.uneven import DOMAIN
 from tests.integration.api.site import Site, ok
 
 pytestmark = pytest.mark.main_path
@@ -49,7 +50,7 @@ def runs_on(site):
 def test_one_node_is_upgraded_with_a_limit_and_a_hook(site):
     site.write("hook.yml", [{"debug": {"msg": "{{ pve_node }} runs its hook"}}])
     variables = {"auto": True, "homing": "end", "before": "hook.yml"}
-    said = twice(site, "rolling_upgrade", variables, "--limit", "pve2", hosts="pve_nodes")
+    said = twice(site, "rolling_upgrade", variables, "--limit", f"pve2{DOMAIN}", hosts="pve_nodes")
     steps = re.findall(r"(pve\d) +(runs its hook|reboots into)", said)
     assert steps == [("pve2", "runs its hook"), ("pve2", "reboots into")]
     assert [site.lab.api(f"/nodes/{node}/version")["release"] for node in NODES] == ["9.1", "9.2", "9.1"]
@@ -58,7 +59,7 @@ def test_one_node_is_upgraded_with_a_limit_and_a_hook(site):
 
 def test_no_batch_follows_a_refusal_that_the_play_ignores(site):
     site.hosts["pve1"]["rolling_upgrade_before"] = "missing.yml"
-    said = play(site, "rolling_upgrade", {}, "--check", hosts="pve1,pve2", serial=1, ignore_errors=True)
+    said = play(site, "rolling_upgrade", {}, "--check", hosts="pve1*,pve2*", serial=1, ignore_errors=True)
     assert re.search(r"fatal: \[pve2.*has failed in an earlier batch", said), said
     assert "Rolling upgrade of" not in said
 

@@ -7,6 +7,7 @@ import re
 import pytest
 
 from tests.helpers.harness import running_lab
+from tests.helpers.uneven import DOMAIN
 from tests.integration.api.site import Site
 
 pytestmark = pytest.mark.own_lab
@@ -24,11 +25,11 @@ CLUSTER = {
 SHAPES = {
     # The keywords of the play and of the role, and the arguments.
     "localhost": ({"hosts": "localhost"}, {}, ""),
-    "one node": ({"hosts": "pve2"}, {}, ""),
+    "one node": ({"hosts": f"pve2{DOMAIN}"}, {}, ""),
     "all nodes": ({}, {}, ""),
-    "serial": ({"hosts": "pve1,pve3", "serial": 1}, {}, ""),
-    "limit": ({}, {}, "--limit pve2"),
-    "run_once": ({"hosts": "pve2"}, {"run_once": True}, ""),
+    "serial": ({"hosts": f"pve1{DOMAIN},pve3{DOMAIN}", "serial": 1}, {}, ""),
+    "limit": ({}, {}, f"--limit pve2{DOMAIN}"),
+    "run_once": ({"hosts": f"pve2{DOMAIN}"}, {"run_once": True}, ""),
     "when": ({}, {"when": "inventory_hostname == ansible_play_hosts[0]"}, ""),
 }
 NEW = {"new": {"pool": "tank/new"}}
@@ -117,9 +118,9 @@ SHARED = CLUSTER | {"storages": {"old": NAS, "tank": NAS | {"export": "/new"}}}
         ("zfs_storage", CLUSTER, {"hosts": "pve_nodes[0]"}, "", "1!"),
         ("zfs_storage", CLUSTER, {"serial": 1}, "", "123"),
         ("drain_storage", CLUSTER, {"hosts": "{{ groups.pve_nodes[0] }}"}, "", "1!"),
-        ("drain_storage", SHARED, {"hosts": "pve2"}, "", "2!"),
+        ("drain_storage", SHARED, {"hosts": f"pve2{DOMAIN}"}, "", "2!"),
         ("drain_storage", SHARED, {"serial": 1}, "", "123"),
-        ("drain_storage", SHARED, {}, "--limit pve1", "1"),
+        ("drain_storage", SHARED, {}, f"--limit pve1{DOMAIN}", "1"),
     ],
 )
 def test_only_a_node_that_is_left_out_on_purpose_or_comes_later_is_excused(

@@ -133,6 +133,7 @@ def test_without_limits_everything_goes_at_once(lab: Lab, journal: Path) -> None
     assert most >= 5
 
 
+@pytest.mark.plain_cluster("limits")
 def test_the_ha_manager_is_waited_for_once(journal: Path) -> None:
     guests = {
         vmid: {"node": "pve1", "name": f"ha{vmid}", "memory": "4G", "disk": "ceph:8G", "ha": True}

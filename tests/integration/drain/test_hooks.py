@@ -8,8 +8,7 @@ import json
 
 import pytest
 
-from pve_lab.node_hosts import write
-from tests.helpers.harness import play, running_lab, webhook
+from tests.helpers.harness import inventory_of, play, running_lab, webhook
 from tests.integration.upgrade.playbook import CLUSTER, QUICK, upgrade
 
 NOTE = """
@@ -102,7 +101,7 @@ def test_an_upgrade_reports_a_lost_connection_in_each_of_them(tmp_path, noting, 
             tmp_path / "play.yml",
             lab,
             variables={f"rolling_upgrade_{name}": value for name, value in options.items()},
-            inventory=write(tmp_path / "hosts", lab.info["control"], lab.info["nodes"]),
+            inventory=inventory_of(lab, tmp_path / "hosts"),
             environment=QUICK | {"ANSIBLE_CALLBACKS_ENABLED": "pve.mobility.unreachable"},
         )
         assert "the hook 'after' failed: A host could not be reached" in own.text.partition("rescued: ")[2], own.text

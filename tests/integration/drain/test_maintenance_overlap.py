@@ -75,6 +75,7 @@ def test_the_drain_sees_its_moves_to_their_end_if_ha_must_not_take_over(change, 
     assert where(lab)[101] != "pve1"
 
 
+@pytest.mark.plain_cluster("limits")
 def test_deaths_end_the_wave(tmp_path):
     lab = started(cluster(12, 1))
     lab.cluster.faults.add(CRASH)

@@ -188,6 +188,7 @@ def test_a_return_waits_for_a_node_that_reboots(guest, features):
     assert_as_before(lab)
 
 
+@pytest.mark.plain_cluster("disks")
 def test_a_refused_return_starts_what_it_can_and_names_the_guests_that_stay_off():
     guests = {101: {}, 102: {"disk": "tank:1G"}, 103: {}, 104: {"ha": False}, 200: CONTAINER}
     rules = {"home": prefers("vm:101,ct:200"), "only": prefers("vm:102,vm:103", strict=True)}

@@ -13,9 +13,8 @@ from typing import Any
 
 import pytest
 
-from pve_lab.node_hosts import write
 from tests.helpers.ha_rules import prefers
-from tests.helpers.harness import Lab, Outcome, play, running_lab
+from tests.helpers.harness import Lab, Outcome, inventory_of, play, running_lab
 
 GUESTS = {
     100: {"node": "pve1", "name": "web", "memory": "2G", "disk": "ceph:8G", "ha": True},
@@ -88,7 +87,7 @@ def test_a_drain_on_9_3_needs_the_api_alone(tmp_path: Path, ssh: dict[str, str])
 
 def test_the_shell_is_used_only_with_old_api_hosts(tmp_path: Path, ssh: dict[str, str]) -> None:
     with running_lab(cluster("9.2.11", "9.3.1", "9.2.11"), speed=60.0) as lab:
-        nodes = write(tmp_path / "nodes", lab.info["control"], lab.info["nodes"])
+        nodes = inventory_of(lab, tmp_path / "nodes")
         old = {**ssh, "PVE_MOBILITY_HOSTS": lab.info["hosts"][0]}
         done = evacuate(lab, tmp_path, old, nodes)
         assert done.code == 0, done.text
@@ -99,7 +98,7 @@ def test_the_shell_is_used_only_with_old_api_hosts(tmp_path: Path, ssh: dict[str
 @pytest.mark.always
 def test_the_switch_is_delegated_for_a_host_without_shells(tmp_path: Path) -> None:
     with running_lab(cluster("9.2.11", "9.2.11", "9.2.11"), speed=60.0) as lab:
-        nodes = write(tmp_path / "nodes", lab.info["control"], lab.info["nodes"])
+        nodes = inventory_of(lab, tmp_path / "nodes")
         done = evacuate(lab, tmp_path, {}, nodes, pve_run_on_host=True)
         assert done.code == 0, done.text
         assert state(lab, "pve1") == "maintenance"
@@ -122,7 +121,7 @@ def drain_on_other_host(folder, *, of_host, of_controller, environment=None, sta
         "ansible_pipelining": True,
         "ansible_python_interpreter": str(folder / "python"),
     }
-    inventory = write(folder / "nodes", of_controller.info["control"], of_controller.info["nodes"])
+    inventory = inventory_of(of_controller, folder / "nodes")
     inventory.write_text(json.dumps(json.loads(inventory.read_text()) | {"others": {"hosts": {"jump": host}}}))
     variables = {"drain_node_name": "pve1", "drain_node_maintenance": True, "pve_run_on_host": True}
     role = {"name": "pve.mobility.drain_node"}

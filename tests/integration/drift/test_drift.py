@@ -72,6 +72,7 @@ def deletions(lab):
     return mock.patch.object(lab.cluster.storages, "free", wraps=lab.cluster.storages.free)
 
 
+@pytest.mark.plain_cluster("limits")
 def test_the_file_has_no_defaults_and_a_schedule_for_each_replica():
     variables = exported(cluster())
     assert variables.pop("pve_cluster")["name"] == "grown"

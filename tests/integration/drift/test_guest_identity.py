@@ -113,6 +113,7 @@ def test_a_file_with_only_names_moves_no_renamed_guest_and_gets_identities():
     assert "Update the collection" in run(lab, "drift_info", wanted=new | {"pve_identities": "format 2\n"})["msg"]
 
 
+@pytest.mark.plain_cluster("disks")
 def test_a_recovery_reads_whose_backup_it_is():
     backup = {
         "storage": "nas",

@@ -85,6 +85,7 @@ def for_guest(module, options):
 
 
 @pytest.mark.parametrize("case", LOSSES)
+@pytest.mark.plain_cluster("disks")
 def test_a_loss_needs_consent(case):
     guest, module, options, finding = LOSSES[case]
     lab, options = lab_with(guest), for_guest(module, options)

@@ -118,6 +118,7 @@ def test_the_lab_wraps_a_limit_as_cstream_does():
     [({}, {}), ({"bwlimit": "4100M"}, {}), ({}, {"datacenter": {"bwlimit": f"migration={4100 * 1024}"}})],
     ids=["ours", "of the task", "of the datacenter"],
 )
+@pytest.mark.plain_cluster("limits")
 def test_no_limit_wraps(own, cluster):
     lab = one_link_lab((50, 50, 50), disks(60, type="ct"), **cluster)
     began = lab.now

@@ -11,9 +11,8 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.restart import restart_node
-from pve_lab.node_hosts import write
 from tests.helpers.client import Lab
-from tests.helpers.harness import play, running_lab
+from tests.helpers.harness import inventory_of, play, running_lab
 from tests.helpers.inprocess import LabSession
 from tests.helpers.lab_host import LabHost
 
@@ -71,7 +70,7 @@ def test_a_guest_that_the_account_may_not_see_forbids_it(path: str, through: str
 def test_an_account_that_may_not_needs_the_shell_of_that_node(tmp_path: Path) -> None:
     (tmp_path / "play.yml").write_text(PLAY, encoding="utf-8")
     with running_lab(CLUSTER, speed=60.0) as lab:
-        nodes = write(tmp_path / "nodes", lab.info["control"], lab.info["nodes"])
+        nodes = inventory_of(lab, tmp_path / "nodes")
         account = {"features": "audit", "secret_file": str(tmp_path / "secret")}
         assert play("pve.mobility.api_access", lab, variables=account, inventory=nodes).code == 0
         own = {"PROXMOX_USER": "mobility@pve", "PROXMOX_TOKEN_ID": "ansible"}

@@ -9,8 +9,7 @@ from functools import cache
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from pve_lab.node_hosts import write
-from tests.helpers.harness import play, running_lab
+from tests.helpers.harness import inventory_of, play, running_lab
 
 PLAN_FILE = "plan.json"
 _SPEED = 100.0
@@ -79,7 +78,7 @@ def _run_role(wanted, lab, folder):
     role |= {f"{wanted.role}_{name}": value for name, value in wanted.variables.items()}
     playbook = folder / "play.yml"
     playbook.write_text(json.dumps([{"hosts": "localhost", "gather_facts": False, "roles": [role]}]))
-    inventory = write(folder, lab.info["control"], lab.info["nodes"]) if wanted.has_inventory else None
+    inventory = inventory_of(lab, folder) if wanted.has_inventory else None
     arguments = ["--check"] if wanted.check else []
     return play(playbook, lab, *arguments, inventory=inventory, folder=folder)
 

@@ -214,7 +214,9 @@ TABLE = {
         ),
         "placement": Row(APART, node_of(100), "pve2", "pve1", cluster=BESIDE, ends=(OK, "blocked")),
         "policy": Row({"parallel": 1}, at_once, 2, 1, LIST),
-        "preflight": Row("skip", finds("network-unset"), True, False),
+        "preflight": Row(
+            "skip", finds("placement-strict"), True, False, {"preflight": "warn", "placement": APART}, cluster=BESIDE
+        ),
         "accept": Row(
             ["placement-strict"],
             node_of(100),

@@ -302,6 +302,7 @@ def test_the_plan_shows_a_lopsided_end_and_the_option_that_avoids_it(homing, adv
 
 
 @pytest.mark.parametrize("kind", full.KINDS)
+@pytest.mark.plain_cluster("versions")
 def test_a_full_cluster_is_upgraded_as_planned(kind):
     described = full.draw(kind, 1)
     lab = Lab.from_dict(copy.deepcopy(described))

@@ -16,6 +16,8 @@ from tests.integration.checks.audits import snapshot
 from tests.integration.drift.apply_case import cluster
 from tests.integration.own_folder import _own_folder
 
+pytestmark = pytest.mark.plain_cluster("disks")
+
 __all__ = ["_own_folder"]
 NODES = {"address": "10.0.0.1<n>", "release": "9.1", "upgrade": "9.2"}
 TIED = {"node": "pve1", "name": "filer", "disk": "tank:2G", "hostpci0": "0000:01:00.0"}

@@ -9,8 +9,7 @@ import re
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Invalid, MobilityError
-from pve_lab import node_hosts
-from tests.helpers.harness import play, running_lab
+from tests.helpers.harness import inventory_of, play, running_lab
 from tests.helpers.recovery_case import alive, document, kill, running, vm
 from tests.integration.recovery.fencing import GUESTS, SHARED, TWO, module, playbook, split
 
@@ -87,7 +86,7 @@ FENCE = """
 def test_the_playbook_fences_the_right_node_only_and_status_sees_what_is_kept(tmp_path):
     (tmp_path / "fence.yml").write_text(FENCE)
     with running_lab(document({100: vm(), 200: vm(node="pve2", **SHARED)})) as lab:
-        inventory = node_hosts.write(tmp_path, lab.info["control"], lab.info["nodes"])
+        inventory = inventory_of(lab, tmp_path)
 
         def run_playbook(name, **variables):
             return play(f"pve.mobility.{name}", lab, variables=variables, inventory=inventory, folder=tmp_path)

@@ -150,6 +150,7 @@ def test_apply_writes_no_rule_that_names_a_node_without_the_disks():
     ],
 )
 class TestMovedDisk:
+    @pytest.mark.plain_cluster("disks")
     def test_it_has_its_replicas_at_once(self, module, options):
         def moved():
             succeeds(lab := cluster(), module, features=["everyday"], **options)
@@ -157,11 +158,13 @@ class TestMovedDisk:
 
         assert survives(moved, 100)
 
+    @pytest.mark.plain_cluster("disks")
     def test_a_job_that_fails_fails_the_task(self, module, options):
         lab = cluster()
         lab.cluster.faults.add({"task": "replicate", "phase": "prepare", "effect": {"fail": "no route to host"}})
         assert "have moved, but HA cannot recover it on pve2" in fails(lab, module, **options)
 
+    @pytest.mark.plain_cluster("disks")
     def test_a_token_that_may_not_run_jobs_needs_the_consent(self, module, options):
         lab = cluster()
         assert "VM.Replicate" in fails(lab, module, features=["drain_storage"], **options)
@@ -175,6 +178,7 @@ class TestMovedDisk:
         assert all(lab.cluster.storages.find("fast:vm-100-disk-0", node) for node in ("pve2", "pve3"))
 
 
+@pytest.mark.plain_cluster("disks")
 def test_the_next_run_replicates_what_a_task_in_the_background_has_moved():
     lab = cluster()
     options = {"guest": "db", "disk": "all", "storage": "fast", "delete": True}

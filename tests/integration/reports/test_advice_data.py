@@ -51,6 +51,7 @@ def config_of(lab):
 
 
 @TYPES
+@pytest.mark.plain_cluster("disks")
 def test_the_source_of_a_moved_disk(kind):
     lab = start(kind)
     (old,) = move(lab)["old_disks"]
@@ -74,6 +75,7 @@ def test_a_later_run_with_delete_prints_no_command_for_an_unused_disk(kind):
     [({"snapshots": ["before"]}, "the snapshot before still uses it"), ({"protection": 1}, "the guest has protection")],
     ids=["snapshot", "protection"],
 )
+@pytest.mark.plain_cluster("disks")
 def test_nothing_advises_deleting_a_source_that_cannot_be_deleted(kind, guest, reason):
     lab = start(kind, **guest)
     (old,) = move(lab)["old_disks"]
@@ -182,6 +184,7 @@ def outlook(lab):
 
 
 @TYPES
+@pytest.mark.plain_cluster("disks")
 def test_a_guest_that_was_deleted_and_restored_has_its_backup(kind):
     lab, volid = with_backup(kind)
     before = outlook(lab)
@@ -206,6 +209,7 @@ def test_a_new_container_with_the_old_address_has_no_backup():
     assert not row["backup"]["last"] and "earlier guest" in str(row["warnings"])
 
 
+@pytest.mark.plain_cluster("disks")
 def test_the_restored_backup_of_another_vm_brings_none_of_the_earlier_one():
     lab, volid = with_backup("vm")
     delete(lab)
@@ -215,6 +219,7 @@ def test_the_restored_backup_of_another_vm_brings_none_of_the_earlier_one():
 
 
 @TYPES
+@pytest.mark.plain_cluster("disks")
 def test_a_guest_of_a_dead_node_is_restored(kind):
     lab, _volid = with_backup(kind, running=True, replicate={"pve2": {"last_sync": "1m"}})
     for name in list(datasets(lab, "pve2")):

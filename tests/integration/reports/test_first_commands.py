@@ -8,11 +8,10 @@ import shlex
 import pytest
 import yaml
 
-from pve_lab.node_hosts import write
 from tests.helpers.by_token import fails, succeeds
 from tests.helpers.client import Lab
 from tests.helpers.examples import pieces
-from tests.helpers.harness import HUNG, controller, run, running_lab
+from tests.helpers.harness import HUNG, controller, inventory_of, run, running_lab
 from tests.helpers.upgrade_job import Job
 from tests.helpers.wire import connected, scratch
 from tools.area import CHECKOUT
@@ -32,7 +31,7 @@ def shell(lab, folder, line):
 def test_the_command_for_homing_can_be_pasted(tmp_path):
     cluster = {"nodes": NODES[:2], "node_defaults": OUTDATED, "guests": {100: VM, 101: VM | {"node": "pve2"}}}
     with running_lab(cluster) as lab:
-        inventory = write(tmp_path, lab.info["control"], lab.info["nodes"])
+        inventory = inventory_of(lab, tmp_path)
         upgrade = f"ansible-playbook -i {inventory} pve.mobility.rolling_upgrade -e 'auto=true accept_checks=quorum'"
         [command] = re.findall("ansible-playbook .*", shell(lab, tmp_path, upgrade))
         shell(lab, tmp_path, command)

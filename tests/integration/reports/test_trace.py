@@ -17,8 +17,7 @@ import yaml
 from ansible_collections.pve.mobility.plugins.module_utils.api import trace
 from ansible_collections.pve.mobility.plugins.module_utils.common.ignoring import ignoring
 from ansible_collections.pve.mobility.plugins.module_utils.work import trace_file
-from pve_lab.node_hosts import write
-from tests.helpers.harness import play, running_lab
+from tests.helpers.harness import inventory_of, play, running_lab
 from tools.area import CHECKOUT
 
 CLUSTER = {
@@ -47,7 +46,7 @@ def traces():
 def run_tasks(lab, folder, *tasks, arguments=(), **keywords):
     playbook = folder / "play.yml"
     playbook.write_text(json.dumps([{"hosts": "localhost", "gather_facts": False, "tasks": tasks, **keywords}]))
-    return play(playbook, lab, *arguments, inventory=write(folder / "nodes", lab.info["control"], lab.info["nodes"]))
+    return play(playbook, lab, *arguments, inventory=inventory_of(lab, folder / "nodes"))
 
 
 @pytest.mark.main_path

@@ -96,6 +96,7 @@ def test_a_replica_is_no_orphan() -> None:
 # ---------------------------------------------------------------- disks that are special
 
 
+@pytest.mark.plain_cluster("disks")
 def test_the_state_of_a_tpm_waits_until_the_vm_is_off() -> None:
     guest = {"disk": DISK, "tpm": "dir", "efidisk": "dir", "machine": "q35"}
     assert "TPM" in refused(start({100: guest}), "all")
@@ -129,6 +130,7 @@ def test_the_default_of_a_newer_machine_follows_the_storage() -> None:
     assert move(start({100: {"disk": DISK}}), "scsi0", storage="lvm")["changed"]
 
 
+@pytest.mark.plain_cluster("disks")
 def test_media_are_no_disks() -> None:
     guest = {"disk": DISK, "iso": "nas:iso/debian.iso", "running": False}
     assert "CD-ROM drive" in refused(start({100: guest}), "ide2")
@@ -154,6 +156,7 @@ def test_clones_keep_their_template() -> None:
     assert move(lab, "scsi0")["moves"][0]["to"] == "ceph:base-100-disk-0"
 
 
+@pytest.mark.plain_cluster("disks")
 def test_a_disk_that_is_kept_aside_moves_when_it_is_named() -> None:
     lab = start({100: {"disk": DISK, "unused0": "dir:2G", "running": False}})
     assert [row["disk"] for row in move(lab, "all")["moves"]] == ["scsi0"]
@@ -190,6 +193,7 @@ def test_back_and_forth_between_formats() -> None:
     assert "does not support qcow2" in error.value.message
 
 
+@pytest.mark.plain_cluster("disks")
 def test_nothing_to_do_costs_no_write_that_could_fail() -> None:
     lab = start({100: {"disk": DISK, "lock": "backup", "running": False}})
     session = LabSession(lab)
@@ -237,6 +241,7 @@ def test_a_template_waits_until_the_last_of_its_clones_is_gone() -> None:
     assert [row["vmid"] for row in result["done"]] == [112, 111, 110]
 
 
+@pytest.mark.plain_cluster("disks")
 def test_everything_that_a_storage_collects_is_found_and_named() -> None:
     on = {"storage": "nas", "size": "2G", "used": "1G"}
     lab = start(

@@ -32,6 +32,7 @@ def most_at_once(lab: Lab) -> int:
 
 
 @pytest.mark.main_path
+@pytest.mark.plain_cluster("disks")
 def test_the_storage_is_empty_afterwards_and_a_second_run_does_nothing() -> None:
     lab = start()
     plan = drain(lab, check=True)
@@ -52,6 +53,7 @@ def test_the_storage_is_empty_afterwards_and_a_second_run_does_nothing() -> None
     assert (again["changed"], again["empty"], again["planned"]) == (False, True, [])
 
 
+@pytest.mark.plain_cluster("disks")
 def test_a_guest_that_fails_does_not_stop_the_others() -> None:
     lab = start(faults=[{"task": "qmmove", "vmid": 101, "phase": "disks", "effect": {"fail": "no luck"}}])
     printed = Printed()
@@ -67,6 +69,7 @@ def test_a_guest_that_fails_does_not_stop_the_others() -> None:
     assert [(row["guest"], row["why"]) for row in details["stays"]] == [(101, "the move of 101 rests failed")]
 
 
+@pytest.mark.plain_cluster("disks")
 def test_after_the_window_nothing_begins_and_the_next_run_goes_on() -> None:
     lab = start()
     result = drain(lab, parallel=1, start_for=1.0)
@@ -215,6 +218,7 @@ def test_a_container_that_another_run_is_moving_is_left_to_that_run(apart: float
     assert runs(lab)
 
 
+@pytest.mark.plain_cluster("disks")
 def test_the_time_is_up() -> None:
     lab = start()
     with pytest.raises(TimedOut) as error:
@@ -228,6 +232,7 @@ def test_the_time_is_up() -> None:
     assert copied(lab) == 5, "each disk was copied once"
 
 
+@pytest.mark.plain_cluster("disks")
 def test_two_runs_at_the_same_time_copy_each_disk_once() -> None:
     lab = start()
     results = together(lab, lambda: drain(lab), lambda: drain(lab), apart=2.0)
@@ -235,6 +240,7 @@ def test_two_runs_at_the_same_time_copy_each_disk_once() -> None:
     assert copied(lab) == 5
 
 
+@pytest.mark.plain_cluster("disks")
 def test_what_stays_says_why() -> None:
     guests = {vmid: dict(row) for vmid, row in CLUSTER["guests"].items()}
     guests[101] = {**guests[101], "snapshots": ["before"]}
@@ -274,7 +280,7 @@ def test_options_that_make_no_sense(options: dict[str, Any], words: str) -> None
 def test_a_target_that_is_not_there() -> None:
     with pytest.raises(Invalid) as error:
         drain(start(), targets=("nope",))
-    assert "There is no storage nope on any node. Available storages: ceph, tank." in error.value.message
+    assert "There is no storage nope on any node. Available storages: ceph, tank, weekly." in error.value.message
 
 
 def test_a_node_that_is_not_there() -> None:

@@ -59,6 +59,7 @@ def test_without_repair_the_role_only_reports(tmp_path):
         assert lab.api("/storage/tank")["sparse"] == 1
 
 
+@pytest.mark.plain_cluster("backups")
 def test_the_documented_features_are_enough_for_a_replicated_guest_with_snapshots():
     guest = {"node": "pve2", "disk": "zfs2:4G", "snapshots": ["old"], "replicate": ["pve1"]}
     storages = {name: ZFS | {"pool": "tank"} for name in ("tank", "zfs2")}

@@ -7,8 +7,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
-from pve_lab.node_hosts import write
-from tests.helpers.harness import Lab, Outcome, play
+from tests.helpers.harness import Lab, Outcome, inventory_of, play
 
 CLUSTER: dict[str, Any] = {
     "name": "rolling",
@@ -32,7 +31,7 @@ RUNS = {100, 102, 110, 120, 200}
 
 
 def upgrade(lab: Lab, folder: Path, *arguments: str, **variables: Any) -> Outcome:
-    inventory = write(folder / "hosts", lab.info["control"], lab.info["nodes"])
+    inventory = inventory_of(lab, folder / "hosts")
     given = {
         "auto": True,
         "pinned": "stop",

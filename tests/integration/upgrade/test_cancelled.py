@@ -10,8 +10,7 @@ import ansible_runner
 import pexpect
 import pytest
 
-from pve_lab.node_hosts import write
-from tests.helpers.harness import HUNG, controller, running_lab
+from tests.helpers.harness import HUNG, controller, inventory_of, running_lab
 from tests.integration.upgrade.playbook import CLUSTER, RUNS, guests, node_states
 
 
@@ -22,7 +21,7 @@ def job(lab, folder, cancel_at=None, **variables):
     return ansible_runner.run(
         private_data_dir=str(folder),
         playbook="pve.mobility.rolling_upgrade",
-        inventory=str(write(folder, lab.info["control"], lab.info["nodes"])),
+        inventory=str(inventory_of(lab, folder)),
         extravars=variables,
         envvars={**lab.environment, "HOME": str(folder), "XDG_STATE_HOME": "", "ANSIBLE_PIPELINING": "1"},
         settings={"pexpect_timeout": 0.1},
@@ -70,7 +69,7 @@ def test_a_later_job_can_forbid_to_shut_guests_down(tmp_path):
 @pytest.mark.parametrize(("answer", "outcome"), [("no", "The answer was not yes"), ("yes", "Upgrading pve2")])
 def test_the_plan_is_confirmed_at_a_terminal(tmp_path, answer, outcome):
     with running_lab(CLUSTER, speed=60.0) as lab:
-        inventory = write(tmp_path, lab.info["control"], lab.info["nodes"])
+        inventory = inventory_of(lab, tmp_path)
         given = '{"nodes": "pve2", "rolling_upgrade_needs": {"pve2": {"reboot": false}}}'
         arguments = ["-i", str(inventory), "pve.mobility.rolling_upgrade", "-e", given, "-e", f"folder={tmp_path}"]
         with pexpect.spawn("ansible-playbook", arguments, env=controller(lab), timeout=HUNG) as terminal:

@@ -85,6 +85,7 @@ def test_a_visitor_is_not_shut_down_where_it_cannot_start():
     assert hardware(lab)[100][:2] == ("pve2", True)
 
 
+@pytest.mark.plain_cluster("versions")
 def test_the_replay_finds_both_violations():
     job = upgrade(start(PAIR, **TWO_NODES), check=True, pinned="fail")
     plan, policy = job.planned, Policy().with_debts({200: "pve1", 201: "pve2"}, ())

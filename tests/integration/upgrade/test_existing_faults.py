@@ -140,7 +140,7 @@ def test_a_late_check_compares_or_has_a_twin(start, name):
         assert (done.error, lab.cluster.nodes["pve1"].version) == ("", "9.2.11")
     else:
         assert refusal in done.error
-        assert (steps.places(lab), lab.cluster.nodes["pve1"].version) == (homes, "9.1.4")
+        assert (steps.places(lab), lab.cluster.nodes["pve1"].release[:2]) == (homes, (9, 1))
 
 
 def calls(path):

@@ -244,6 +244,7 @@ def test_recover_node_starts_it_elsewhere_if_its_node_does_not_return(by_hook):
     assert works(lab, 100) and ha_state(lab) == "started"
 
 
+@pytest.mark.plain_cluster("disks")
 def test_a_recovery_borrows_its_failback_and_brings_it_home_after_the_upgrade():
     rules = {"home": {"type": "node-affinity", "resources": ["vm:100"], "nodes": ["pve1"]}}
     guests = {100: {"disk": "tank:1G", "cpu": "kvm64", "ha": True}}

@@ -49,11 +49,13 @@ def test_the_suggested_stay_has_the_time_and_downtime_that_the_plan_names(start,
     assert "stay=" not in short.text
 
 
+@pytest.mark.plain_cluster("versions")
 def test_the_suggested_stay_keeps_max_down(start):
     lab = start(**SLOW, guests=vms(100, 9) | vms(100, 1, tags="dns") | vms(103, 1, tags="dns"))
     assert "With stay=100-102,104-108 " in plan(lab, max_down={"dns": 1}).text
 
 
+@pytest.mark.plain_cluster("versions")
 def test_a_later_batch_counts_a_restarted_guest_with_its_earlier_memory(start):
     lab = start(**SLOW, guests=FULL | vms(100, 1, memory="8G", memory_used="1G"))
     assert not plan(lab, nodes=["pve2"]).planned.stays

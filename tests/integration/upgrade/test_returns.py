@@ -79,6 +79,7 @@ def test_all_return_with_the_planned_moves(start, guests, more, expected):
     assert migrated(lab) == sorted(vmid for step in expected for vmid in step)
 
 
+@pytest.mark.plain_cluster("versions")
 def test_a_strict_placement_rule_holds_during_a_swap_with_hooks(start):
     lab, homes = left_by_an_upgrade(start, *SWAP)
     seen = []
@@ -94,6 +95,7 @@ def test_nobody_steps_aside_in_vain(start):
     assert migrated(lab) == []
 
 
+@pytest.mark.plain_cluster("versions")
 def test_a_guest_that_has_stepped_aside_is_remembered(start):
     lab, homes = left_by_an_upgrade(start, *CASES["only a guest at home can step aside"][0])
     assert Job(lab, homing="end", after_drain=lambda node, *_guests: refuse(node)).run().error

@@ -10,8 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from pve_lab.node_hosts import write
-from tests.helpers.harness import INTEGRATION, Lab, play, running_lab, webhook
+from tests.helpers.harness import INTEGRATION, Lab, inventory_of, play, running_lab, webhook
 from tests.integration.upgrade.playbook import CLUSTER, QUICK, RUNS, guests, node_states, upgrade
 
 HOOKS = INTEGRATION / "hooks"
@@ -65,7 +64,7 @@ def test_a_broken_file_of_tasks_is_refused_before_a_guest_moves(lab: Lab, tmp_pa
 
 
 def test_the_inventory_may_name_the_nodes_with_their_domain(lab: Lab, tmp_path: Path) -> None:
-    inventory = write(tmp_path / "hosts", lab.info["control"], lab.info["nodes"])
+    inventory = inventory_of(lab, tmp_path / "hosts")
     hosts = json.loads(inventory.read_text())["pve_nodes"]["hosts"]
     inventory.write_text(json.dumps({"pve_nodes": {"hosts": {f"{name}.example.org": hosts[name] for name in hosts}}}))
     (tmp_path / "tested.yml").write_text("format: 1\nversions: {pve-manager: 9.2.11, pve-qemu-kvm: 10.1.2-4}\n")
@@ -199,7 +198,7 @@ def test_the_role_takes_nodes_together_with_the_hooks_of_its_playbook(tmp_path: 
         done = play(
             tmp_path / "site.yml",
             lab,
-            inventory=write(tmp_path, lab.info["control"], lab.info["nodes"]),
+            inventory=inventory_of(lab, tmp_path),
             environment=QUICK,
         )
         assert done.code == 0, done.text
