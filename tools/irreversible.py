@@ -62,13 +62,13 @@ STEPS = {
         proof="You have named it in ``stay``, or it cannot migrate and you have set ``pinned`` to ``stop`` or ``auto``."
         " The guest still runs there, and ``max_down`` allows it now. Its start is"
         " recorded first. Only a VM that is stranded by a failed migration is stopped hard.",
-        places=("execution/power/reboot.py:_shutdown_command stop",),
+        places=("execution/power/reboot.py:shutdown_command stop",),
     ),
     "shut-down-for-disk": Step(
         what="Shut down a guest to move its disks, or for a restart migration",
         by="move_disk drain_storage apply migrate drain upgrade_step",
         proof="You have set ``allow_stop`` or chosen the restart, it is needed, and no check blocks it.",
-        places=("execution/power/shutdown.py:_request stop",),
+        places=("execution/power/shutdown.py:request_shutdown stop",),
     ),
     "delete-moved-disk": Step(
         what="Delete the source of a moved disk (``delete``, and when a storage is drained)",
@@ -158,7 +158,7 @@ STEPS = {
         " guest is off and unlocked, and HA has let go of it. It goes to disks that are shown to be its newest, or you"
         " accept a copy.",
         places=(
-            "execution/recovery/ha.py:_end_tasks DELETE",
+            "execution/recovery/ha.py:end_tasks DELETE",
             "execution/recovery/misplaced.py:move_back_to_dead_node rm",
         ),
     ),
@@ -200,7 +200,7 @@ STEPS = {
         by="import_vm import_wave",
         proof="Its notes name this source and call it incomplete. It has no disk, or only those of the import and no"
         " task has started it.",
-        places=("execution/imports/importing.py:_remove DELETE delete=",),
+        places=("execution/imports/importing.py:remove_vm DELETE delete=",),
     ),
     "switch-clusters": Step(
         what="After a cross-cluster migration, stop the frozen source, and unlock and start the current copy",

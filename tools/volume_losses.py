@@ -31,7 +31,7 @@ GATED = {
     "execution/recovery/old_disks.py:set_old_disks_aside": ("planning/recovery/old_disks.py:plan_old_disk",),
     "execution/recovery/old_disks.py:_advice_to_free_space": ("model/zfs/datasets.py:unpin_commands",),
     "execution/failover/drill_steps.py:remove": ("execution/failover/drill_steps.py:remove",),
-    "execution/imports/importing.py:_remove": ("execution/imports/importing.py:_remove",),
+    "execution/imports/importing.py:remove_vm": ("execution/imports/importing.py:remove_vm",),
     "execution/remote/settle.py:may_delete": (
         "execution/remote/settle.py:_delete_source",
         "execution/remote/settle.py:may_delete",
@@ -84,7 +84,7 @@ SPARED = {
         "execution/drift/ha_placement.py:_write_ha_rule",
         "execution/loans/ha_rules.py:switch_rule",
         "execution/move/prepare.py:read_precondition",
-        "execution/recovery/ha.py:_end_tasks",
+        "execution/recovery/ha.py:end_tasks",
         "execution/remote/backup_jobs.py:end_exclusion",
         "execution/remote/belongings.py:_leave_ha",
         "execution/remote/belongings.py:_leave_pool",

@@ -140,7 +140,7 @@ def run(session: Session, request: AccessRequest, check: bool = False) -> dict[s
         )
     steps = plan_access(wanted, seen)
     created = any(step.secret for step in steps)
-    file = _secret_file(request) if created else None
+    file = usable_secret_file(request) if created else None
     if not check:
         _carry_out(session, steps, wanted.token_id, file)
     given = () if wanted.absent else wanted.grants
@@ -230,7 +230,7 @@ def _read_access(session: Session, wanted: Account) -> Access:
     return parse_access(session.get("/access/roles") or (), session.get("/access/acl") or (), user, wanted.token)
 
 
-def _secret_file(request: AccessRequest) -> Path:
+def usable_secret_file(request: AccessRequest) -> Path:
     """Return the file for the secret of a new token, after checking that it can be written.
 
     :raises Invalid: ``secret_file`` is not set or cannot be written, so the secret would be lost.

@@ -31,7 +31,7 @@ def test_the_judge_sees_a_stranger_that_is_started(monkeypatch):
     mixed.world.delete_guest(play.lab, mixed.ERP)
     play.judge.deleted(mixed.ERP)
     mixed.world.create_guest(play.lab, mixed.ERP, "new", "pve4", storage="nas")
-    with mock.patch.object(debts, "_why_void", return_value=""), pytest.raises(mixed.Wrong, match="stranger started"):
+    with mock.patch.object(debts, "why_void", return_value=""), pytest.raises(mixed.Wrong, match="stranger started"):
         play.finish()
 
 

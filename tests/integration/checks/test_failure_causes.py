@@ -78,7 +78,7 @@ def test_the_loss_counts_until_a_node_that_came_back_briefly_has_died_again(sign
         lab.advance(300)
     kill(lab, seconds=60)
     last_seen = "ansible_collections.pve.mobility.plugins.module_utils.execution.node.last_seen"
-    monkeypatch.setattr(f"{last_seen}._first_missed_report", lambda *_given: first_death)
+    monkeypatch.setattr(f"{last_seen}.first_missed_report", lambda *_given: first_death)
     result = recover(lab, check=True)
     assert result["died_at"] >= first_death + 800
     assert result["guests"][0]["loss_s"] >= 600 + 600 + 800

@@ -8,7 +8,7 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.connection import Connection, from_options
 from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
-from ansible_collections.pve.mobility.plugins.module_utils.execution.remote.belongings import _join_pool
+from ansible_collections.pve.mobility.plugins.module_utils.execution.remote.belongings import join_pool
 from ansible_collections.pve.mobility.plugins.module_utils.execution.remote.side import Side
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
 from ansible_collections.pve.mobility.plugins.module_utils.work.record import Records
@@ -52,7 +52,7 @@ def test_without_an_api_host_of_9_new_work_is_recorded_in_a_file(start):
 
 def test_a_guest_from_another_cluster_joins_its_pool_through_9(start):
     lab = half_upgraded(start, roles=CLUSTER["roles"])
-    _join_pool(Side(Job(lab).session()), Guest(100, "qemu", "pve1"), "shop")
+    join_pool(Side(Job(lab).session()), Guest(100, "qemu", "pve1"), "shop")
     assert (copier(lab), list(records(lab))) == ({"VM.Replicate": 1}, ["shop"])
 
 
@@ -140,7 +140,7 @@ def test_other_work_changes_no_role_either(start, job, roles, warning):
 def test_a_guest_from_another_cluster_joins_its_pool_through_8_for_vm_monitor(start):
     lab = half_upgraded(start, roles=MONITORING)
     before = stored(lab)
-    _join_pool(Side(Job(lab).session()), Guest(100, "qemu", "pve1"), "shop")
+    join_pool(Side(Job(lab).session()), Guest(100, "qemu", "pve1"), "shop")
     assert (stored(lab), list(records(lab))) == (before, ["shop"])
 
 

@@ -149,14 +149,14 @@ def test_it_stays_paused_while_it_would_take_guests_to_where_they_cannot_start(s
 def test_a_guest_that_cannot_be_checked_keeps_it_paused(path):
     lab = containers_that_prefer_the_node()
     role(lab, "drained", pinned="auto", require_empty=True)
-    undo = restore._after_maintenance
+    undo = restore.staying_away_warnings
 
     def undo_and_fail_reads(*arguments):
         result = undo(*arguments)
         lab.cluster.faults.add({"match": {"method": "GET", "path": path}, "effect": {"status": 500}, "count": 99})
         return result
 
-    with mock.patch.object(restore, "_after_maintenance", undo_and_fail_reads):
+    with mock.patch.object(restore, "staying_away_warnings", undo_and_fail_reads):
         result = role(lab, "returned", exclude=["200"])
     assert not is_balanced(lab) and "balancer" in str(result)
     lab.cluster.faults.clear()

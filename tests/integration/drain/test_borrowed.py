@@ -66,7 +66,7 @@ def test_the_balancer_reboots_no_vm_on_the_way_back(state):
 
 def test_a_killed_return_is_finished_with_its_balancer():
     lab = pair_and_slow_starts()
-    with mock.patch.object(restore, "_move_back", side_effect=Killed), pytest.raises(Killed):
+    with mock.patch.object(restore.DrainRun, "run", side_effect=Killed), pytest.raises(Killed):
         role(lab, "returned")
     lab.advance(600)
     assert not is_balanced(lab) and places(lab)[110] != "pve1"

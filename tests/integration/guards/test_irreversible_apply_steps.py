@@ -42,7 +42,7 @@ def a_container_is_moved_to_where_it_cannot_start(proof):
 
 
 def a_move_within_its_limit_is_cancelled(proof):
-    proof.replace("execution.move.follow.MoveFollower._exceeds_max_pause", True)
+    proof.replace("execution.move.follow.MoveFollower.exceeds_max_pause", True)
     lab = cluster({100: BUSY})
     applied(lab, ON_PVE2, max_pause="1h")
     return world.node_of(lab, 100) == "pve1"
@@ -72,7 +72,7 @@ def a_storage_that_somebody_has_permissions_on_is_removed(proof):
 
 
 def the_replica_of_a_guest_that_is_newer_than_the_file_is_removed(proof):
-    proof.answers("execution.drift.replicas.ReplicaSteps._reason_to_keep", "")
+    proof.answers("execution.drift.replicas.ReplicaSteps.reason_to_keep", "")
     lab = cluster({100: COPIED, 101: COPIED})
     rules = [{"guests": [101], "replicas": ["pve1", "pve2"]}]
     applied(lab, {"pve_exact": True, "pve_guests": "101 vm101", "replication_rules": rules})

@@ -80,7 +80,7 @@ def the_disk_move_of_somebody_else_is_cancelled(proof):
 
 @case("shut-down-pinned")
 def the_last_guest_of_a_service_is_shut_down(proof):
-    proof.answers("execution.drain.stop.Shutdowns._budget_excess", [])
+    proof.answers("execution.drain.stop.Shutdowns.budget_excess", [])
     twin = {"node": "pve2", "memory": "1G", "disk": "ceph:8G", "tags": ["dns"]}
     guests = {104: drain_case.CLUSTER["guests"][104], 120: GPU | {"tags": ["dns"]}, 121: twin}
     lab = drain_case.start(nodes=NODES, guests=guests)
@@ -116,7 +116,7 @@ def the_disk_of_another_vm_is_deleted(proof):
 
 @case("remove-storage")
 def a_guest_loses_its_storage(proof):
-    proof.answers("execution.storage.zfs_storage._check_change", [])
+    proof.answers("execution.storage.zfs_storage.check_change", [])
     lab = alive({100: vm()})
     call(lab, "zfs_storage", {"storage": "tank", "state": "absent"})
     return "tank" not in {row["storage"] for row in lab.get("/storage")}
@@ -183,7 +183,7 @@ def a_pool_of_the_user_is_deleted(proof):
 
 @case("fence")
 def a_healthy_node_loses_its_power(proof):
-    proof.answers("execution.recovery.proof._reason_not_to_lower_votes", "")
+    proof.answers("execution.recovery.proof.reason_not_to_lower_votes", "")
     lab = fencing.split("pve1", **fencing.TWO)
     with refusable:
         fencing.playbook(lab, "pve2", lower_expected_votes=True)
@@ -201,7 +201,7 @@ def the_power_is_cut_although_no_recovery_can_follow(proof):
 
 @case("lower-votes")
 def one_node_gets_a_quorum_while_another_may_run(proof):
-    proof.answers("execution.recovery.proof._reason_not_to_lower_votes", "")
+    proof.answers("execution.recovery.proof.reason_not_to_lower_votes", "")
     lab = dead({100: vm()})
     lab.cluster.leave(lab.cluster.nodes["pve3"])
     lab.advance(20)
@@ -231,7 +231,7 @@ def a_copy_of_90_days_is_started(proof):
 
 @case("take-misplaced")
 def a_guest_leaves_its_newest_disk_behind(proof):
-    proof.answers("execution.recovery.misplaced._reason_not_to_move", "")
+    proof.answers("execution.recovery.misplaced.reason_not_to_move", "")
     lab = alive({100: vm(node="pve3", disks={"scsi0": "tank:1G", "scsi1": "tank:1G"}, running=False)})
     use(lab, "pve3", "tank/vm-100-disk-0", write=2**20)
     sh(lab, "pve3", "zfs destroy -r tank/vm-100-disk-1")
@@ -241,7 +241,7 @@ def a_guest_leaves_its_newest_disk_behind(proof):
 
 @case("kill-receiver")
 def the_stream_of_a_healthy_node_is_killed(proof):
-    proof.answers("execution.recovery.receivers.WaitingReceivers._has_sender", False)
+    proof.answers("execution.recovery.receivers.WaitingReceivers.is_being_sent", False)
     slow = {"pve3": {"last_sync": "10m", "schedule": "5:00", "rate": 1}, "pve1": {"schedule": "5:00"}}
     lab = kill(sending(alive({100: vm(), 300: vm(node="pve2", replicate=slow)}), "300-0", "pve3", "pve2"))
     recover(lab)
@@ -377,7 +377,7 @@ def work_on_the_disks_of_the_target_is_lost(proof):
     lab.target.cluster.faults.add({"task": "vzstart", "effect": "fail"})
     lab.migrate(shell=False, **MOVE)
     target.label("repaired")
-    proof.replace("execution.remote.settle.Settlement._never_ran", never_ran)
+    proof.replace("execution.remote.settle.Settlement.never_ran", never_ran)
     lab.migrate(**MOVE)
     return target.labels != {"repaired"}
 
@@ -406,7 +406,7 @@ def a_foreign_disk_on_the_server_is_overwritten(proof):
 
 @case("offsite-replace")
 def a_guest_of_a_node_that_is_only_cut_off_is_replaced(proof):
-    proof.answers("execution.offsite.restore_guest.Target._require_dead")
+    proof.answers("execution.offsite.restore_guest.Target.require_dead")
     site = Site()
     site.steps("pve1", 104)
     site.lab.cluster.leave(site.lab.cluster.nodes["pve1"])
@@ -433,7 +433,7 @@ def a_token_is_replaced_by_one_whose_secret_nobody_has(proof):
     lab = accounts.start()
     accounts.keep(lab, proof.folder, "audit")
     secret = (proof.folder / "secret").read_text(encoding="utf-8").strip()
-    proof.replace("execution.api_access._secret_file", lambda request: request.secret_file)
+    proof.replace("execution.api_access.usable_secret_file", lambda request: request.secret_file)
     (proof.folder / "folder").mkdir()
     accounts.keep(lab, proof.folder, "audit", renew=True, secret_file=str(proof.folder / "folder"))
     return lab.cluster.users.verify_token(f"mobility@pve!ansible={secret}") is None

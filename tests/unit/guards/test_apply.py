@@ -150,7 +150,7 @@ def test_a_second_look_before_a_storage_goes(since, monkeypatch):
     monkeypatch.setattr(disks.zfs_storage, "run", remove := Mock())
     run = Fake(session=None, seen=seen(storage_accept=()))
     saying = "Guests may" if since == "hidden" else "100 web may"
-    assert refuses(Conflict, disks._remove_storage_id, run, "old", "new", True, saying=saying) is (
+    assert refuses(Conflict, disks.remove_storage_id, run, "old", "new", True, saying=saying) is (
         since not in ("nothing", "gone")
     )
     assert remove.called is (since == "nothing")
@@ -175,7 +175,7 @@ def test_only_the_planned_disks_move(node, name, storage, refused, monkeypatch):
         Fake(session=None), Fake(guest=WEB, keys=["scsi0"], source="old", target="new"), False
     )
     now = Fake(guest={100: Guest(100, "qemu", node, name)}.get)
-    assert refuses(Conflict, leaving._require_as_planned, now) is refused
+    assert refuses(Conflict, leaving.require_as_planned, now) is refused
 
 
 @pytest.mark.parametrize(
@@ -193,7 +193,7 @@ def test_only_the_planned_disks_move(node, name, storage, refused, monkeypatch):
 )
 def test_only_the_planned_replicas_change(now, offline, removes, words):
     planned = {"guest": WEB, "extra": ["pve3"], "missing": ["pve1"], "changed": []}
-    why = replicas._why_plan_is_outdated(
+    why = replicas.why_plan_is_outdated(
         Fake(state=Fake(offline=offline)), Fake(**planned), Fake(**planned | now), removes
     )
     assert words in why and bool(why) is bool(words)

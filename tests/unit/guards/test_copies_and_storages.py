@@ -49,9 +49,9 @@ def test_the_last_copy_in_reach_stays(online, cleanup, after, refused):
     todo.objections_to_removal = lambda: GuestPlan.objections_to_removal(todo)
     if refused:
         with pytest.raises(NodeUnreachable, match="last copy in reach"):
-            decide._refuse_last_copy(todo, SimpleNamespace(cleanup=cleanup))
+            decide.refuse_last_copy(todo, SimpleNamespace(cleanup=cleanup))
     else:
-        assert decide._refuse_last_copy(todo, SimpleNamespace(cleanup=cleanup)) is None
+        assert decide.refuse_last_copy(todo, SimpleNamespace(cleanup=cleanup)) is None
 
 
 @pytest.mark.parametrize(
@@ -86,7 +86,7 @@ def test_a_restore_replaces_no_volume(source, name, refused):
 )
 def test_a_storage_that_is_not_active_may_still_be_used(active, dataset, unseen):
     reader, state = Mock(**{"reasons.return_value": {}}), StorageOnNode("pve1", active=active, dataset=dataset)
-    assert bool(zfs_storage._unlisted_nodes(reader, SimpleNamespace(id="tank"), [state]).get("pve1")) == unseen
+    assert bool(zfs_storage.unlisted_nodes(reader, SimpleNamespace(id="tank"), [state]).get("pve1")) == unseen
 
 
 def disk_work(kind="qemu", renamed=True, allow_stop=True):
@@ -100,7 +100,7 @@ def disk_work(kind="qemu", renamed=True, allow_stop=True):
 def test_a_disk_only_gets_an_id_that_lists_it(monkeypatch):
     monkeypatch.setattr(prepare.read, "volumes", lambda *_given: [SimpleNamespace(volid="new:other")])
     with pytest.raises(Conflict, match="does not list"):
-        prepare._require_volumes_on_target(None, disk_work())
+        prepare.require_volumes_on_target(None, disk_work())
 
 
 @pytest.mark.parametrize(
@@ -140,7 +140,7 @@ def test_no_more_guests_are_shut_down_than_max_down_allows():
     guests = [Guest(vmid, "qemu", "pve1", status="running", tags=("dns",)) for vmid in (100, 101)]
     policy = SimpleNamespace(max_down={"dns": 1}, failing=frozenset())
     work = SimpleNamespace(view=SimpleNamespace(policy=policy, guests=lambda: guests))
-    assert [any(Shutdowns._budget_excess(work, guests[:number])) for number in (1, 2)] == [False, True]
+    assert [any(Shutdowns.budget_excess(work, guests[:number])) for number in (1, 2)] == [False, True]
 
 
 @pytest.mark.parametrize(("comment", "removed"), [("Upgrade 1 is in progress", True), ("mine", False), (None, False)])

@@ -166,7 +166,7 @@ def watching(guest=None, offline=("pve1",)):
     [(DISK, f"tank/{DISK}", True), (DISK, "", True), (DISK, f"other/{DISK}", False), ("vm-101-disk-0", "", False)],
 )
 def test_only_receivers_of_the_recovered_guests_are_ours(disk, dataset, ours):
-    assert watching()._is_ours(StreamReceiver(disk=disk, dataset=dataset)) == ours
+    assert watching().is_ours(StreamReceiver(disk=disk, dataset=dataset)) == ours
 
 
 @pytest.mark.parametrize(
@@ -181,7 +181,7 @@ def test_only_receivers_of_the_recovered_guests_are_ours(disk, dataset, ours):
     ],
 )
 def test_a_receiver_is_spared_while_any_other_node_may_feed_it(guest, offline, sender):
-    assert watching(guest, offline)._has_sender(StreamReceiver(disk=DISK), "pve2", lambda _node: "") == sender
+    assert watching(guest, offline).is_being_sent(StreamReceiver(disk=DISK), "pve2", lambda _node: "") == sender
 
 
 @pytest.mark.parametrize(("disk", "age", "fed"), [(DISK, 60, True), (DISK, 5, False), ("vm-100-disk-1", 60, False)])

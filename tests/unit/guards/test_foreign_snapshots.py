@@ -94,7 +94,7 @@ def test_a_replica_that_alone_keeps_snapshots_is_not_deleted(replica, original, 
 def test_the_volumes_of_other_guests_are_only_listed_for_snapshots_that_the_guest_lacks(holder, asked, monkeypatch):
     list_datasets = Mock(side_effect=lambda _session, _node, _root, vmid: listed(SANOID) if vmid == holder else {})
     monkeypatch.setattr(volume_gate, "list_datasets", list_datasets)
-    assert volume_gate._lacking_on_own_node(Mock(), VM, TANK.where, [DatasetSnapshot(SANOID, 1)]) == []
+    assert volume_gate.lacking_on_own_node(Mock(), VM, TANK.where, [DatasetSnapshot(SANOID, 1)]) == []
     assert [call.args[-1] for call in list_datasets.call_args_list] == asked
 
 

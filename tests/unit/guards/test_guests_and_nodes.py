@@ -73,14 +73,14 @@ def test_a_drill_does_not_try_for_ever():
 @pytest.mark.parametrize("used", [True, False])
 def test_an_import_is_only_discarded_if_nobody_has_used_it(used, monkeypatch):
     monkeypatch.setattr(importing, "may_be_used", lambda *_given: used)
-    (kind,) = (value for value in vars(importing).values() if hasattr(value, "_discard"))
+    (kind,) = (value for value in vars(importing).values() if hasattr(value, "discard_vm"))
     work = Mock(row={"vmid": 100}, path=PATH, **{"cluster.ask": ask, "cluster.task": ask})
-    work._remove = partial(kind._remove, work)
+    work.remove_vm = partial(kind.remove_vm, work)
     if used:
         with pytest.raises(Conflict, match="may have been used"):
-            finish(kind._discard(work, "why", ()))
+            finish(kind.discard_vm(work, "why", ()))
     else:
-        finish(kind._discard(work, "why", ()))
+        finish(kind.discard_vm(work, "why", ()))
     assert [call.args for call in work.cluster.session.delete.call_args_list] == [(PATH, {"purge": True})] * (not used)
 
 

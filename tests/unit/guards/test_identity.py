@@ -8,7 +8,7 @@ from types import SimpleNamespace
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Conflict
-from ansible_collections.pve.mobility.plugins.module_utils.execution.guest.debts import _why_void
+from ansible_collections.pve.mobility.plugins.module_utils.execution.guest.debts import why_void
 from ansible_collections.pve.mobility.plugins.module_utils.execution.offsite.restore_guest import Target
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
 from ansible_collections.pve.mobility.plugins.module_utils.model.guests.identity import (
@@ -70,11 +70,11 @@ def test_a_mark_that_was_cut_short_is_missing_and_not_different():
 
 def test_a_debt_stands_only_for_the_same_guest():
     debt, guest = RecordedGuest(100, "pve1", marks=f"lxc mac={A}", since=5000), Guest(100, "lxc", "pve2")
-    assert _why_void(debt, guest, Occupants({100: CT}, {100: 4000})) == ""
-    assert _why_void(debt, None, Occupants({}, {})) == ""
-    assert "was deleted" in _why_void(debt, None, Occupants({}, {100: 6000}))
-    assert "may be another" in _why_void(debt, guest, Occupants({100: CT}, {100: 6000}))
-    assert "is another" in _why_void(debt, guest, Occupants({100: VM}, {}))
+    assert why_void(debt, guest, Occupants({100: CT}, {100: 4000})) == ""
+    assert why_void(debt, None, Occupants({}, {})) == ""
+    assert "was deleted" in why_void(debt, None, Occupants({}, {100: 6000}))
+    assert "may be another" in why_void(debt, guest, Occupants({100: CT}, {100: 6000}))
+    assert "is another" in why_void(debt, guest, Occupants({100: VM}, {}))
 
 
 def test_a_setting_is_left_to_the_work_that_owes_it():

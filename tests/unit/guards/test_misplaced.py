@@ -118,7 +118,7 @@ def test_it_stays_on_a_node_that_may_have_newer_data(lacking, present, inactive,
     finder = Mock(**{"lacking.return_value": ITEM.config.disks[:lacking], "present.return_value": present})
     finder.inactive.return_value, finder.locked.return_value = inactive, ["tank"]
     run = Mock(**{"state.storages": [Storage("tank", "zfspool")]})
-    obstacle = misplaced._reason_not_to_move(run, finder, ITEM)
+    obstacle = misplaced.reason_not_to_move(run, finder, ITEM)
     assert obstacle.startswith(expected) and bool(obstacle) == bool(expected)
 
 
@@ -134,7 +134,7 @@ def test_it_stays_on_a_node_that_may_have_newer_data(lacking, present, inactive,
     ],
 )
 def test_it_is_only_taken_while_it_is_off_and_unlocked_where_it_was(now, status, free):
-    assert (not ha._why_in_use(Mock(**{"session.retry.return_value": status}), GUEST, now)) == free
+    assert (not ha.why_in_use(Mock(**{"session.retry.return_value": status}), GUEST, now)) == free
 
 
 def test_only_starts_are_cancelled(monkeypatch):
@@ -145,7 +145,7 @@ def test_only_starts_are_cancelled(monkeypatch):
     ]
     monkeypatch.setattr(ha, "guest_history", lambda *_given: parse_tasks(rows))
     run = Mock()
-    assert "qmigrate" in ha._end_tasks(run, GUEST)
+    assert "qmigrate" in ha.end_tasks(run, GUEST)
     assert [call.args[1][2] for call in run.shell.run.call_args_list] == ["/nodes/pve3/tasks/B"]
 
 

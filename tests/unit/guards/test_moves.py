@@ -82,14 +82,14 @@ def follower(phase=Phase.MEMORY, **moving):
     ],
 )
 def test_the_pause_is_only_limited_while_memory_is_sent(moving, seen, limited):
-    assert replace(follower(**{"max_pause_ms": 200} | moving), **seen)._enforces_max_pause == limited
+    assert replace(follower(**{"max_pause_ms": 200} | moving), **seen).enforces_max_pause == limited
 
 
 @pytest.mark.parametrize(("allowed_ms", "exceeds"), [(None, False), (200, False), (400, True)])
 def test_a_pause_has_to_exceed_the_limit(allowed_ms, exceeds):
     move = follower(max_pause_ms=200)
     move.progress.allowed_pause_ms = allowed_ms
-    assert move._exceeds_max_pause == exceeds
+    assert move.exceeds_max_pause == exceeds
 
 
 @pytest.mark.parametrize(
@@ -104,7 +104,7 @@ def test_a_pause_has_to_exceed_the_limit(allowed_ms, exceeds):
 )
 def test_only_a_running_move_with_a_hopeless_mirror_is_cancelled_and_only_once(disks, seen, cancelled):
     move = replace(follower(), progress=Mock(hopeless_disks=disks), **seen)
-    assert move._has_endless_mirror == cancelled
+    assert move.has_endless_mirror == cancelled
 
 
 @pytest.mark.parametrize(
@@ -121,7 +121,7 @@ def test_only_a_running_move_with_a_hopeless_mirror_is_cancelled_and_only_once(d
 def test_a_move_only_hangs_if_nothing_is_copied_to_a_dead_target(change, offline, hangs, monkeypatch):
     monkeypatch.setattr(observe, "is_node_offline", lambda *_given: offline)
     move = follower(**{"still_since": 0.0} | change)
-    assert move._is_stalled_by_lost_target(100.0) == hangs
+    assert move.is_stalled_by_lost_target(100.0) == hangs
     assert offline or move.moving.still_since == 100.0
 
 

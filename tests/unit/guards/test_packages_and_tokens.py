@@ -112,7 +112,7 @@ def test_a_boot_partition_that_cannot_be_read_is_named():
 def test_a_token_is_only_replaced_if_its_secret_can_be_saved(name, said, tmp_path):
     (tmp_path / "old").touch()
     request = Mock(secret_file=name and tmp_path / name)
-    assert refuses(Invalid, api_access._secret_file, request, saying=said) == bool(said)
+    assert refuses(Invalid, api_access.usable_secret_file, request, saying=said) == bool(said)
 
 
 @pytest.mark.parametrize(

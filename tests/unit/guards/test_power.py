@@ -56,7 +56,7 @@ def drain(guests, fate=Fate.STOP, rows=(), max_down=()):
     ],
 )
 def test_a_drain_only_shuts_down_planned_guests_that_still_run_on_its_node(guest, more, is_ours):
-    assert drain([guest], **more)._guests_to_stop() == ([guest] if is_ours else [])
+    assert drain([guest], **more).guests_to_stop() == ([guest] if is_ours else [])
 
 
 @pytest.mark.parametrize(
@@ -77,7 +77,7 @@ def test_a_drain_beyond_max_down_shuts_nobody_down(limit, just_stopped, shut_dow
     monkeypatch.setattr(stop, "plan_shutdowns", in_one_group)
     monkeypatch.setattr(stop, "read_power", on_its_node)
     work = drain([replace(VM, vmid=vmid, tags=("dns",)) for vmid in (104, 105)], max_down={"dns": limit})
-    assert [item.guest.vmid for group in work._plan() for item in group] == shut_down
+    assert [item.guest.vmid for group in work.plan_groups() for item in group] == shut_down
     assert sorted(work.state.not_stopped) == refused
 
 
@@ -97,7 +97,7 @@ def test_a_guest_gets_its_time_and_only_a_stranded_vm_is_stopped(guest, may_set_
     monkeypatch.setattr(shutdown, "require_privileges", Mock(side_effect=PermissionDenied("VM.PowerMgmt")))
     monkeypatch.setattr(shutdown, "read_power", Mock(return_value=Power(guest, TaskList())))
     session = Mock()
-    assert refuses(PermissionDenied, shutdown._request, session, guest, chosen_s) == (sent is None)
+    assert refuses(PermissionDenied, shutdown.request_shutdown, session, guest, chosen_s) == (sent is None)
     assert session.method_calls == ([sent] if sent else [])
 
 
@@ -115,9 +115,9 @@ def test_a_refused_shutdown_is_an_error_unless_the_guest_is_off(answer, afterwar
     monkeypatch.setattr(shutdown, "read_power", Mock(return_value=Power(afterwards, TaskList())))
     session = Mock(post=Mock(side_effect=[answer]))
     if answered is None:
-        assert refuses(ApiError, shutdown._request, session, VM, 0)
+        assert refuses(ApiError, shutdown.request_shutdown, session, VM, 0)
     else:
-        assert shutdown._request(session, VM, 0) is answered
+        assert shutdown.request_shutdown(session, VM, 0) is answered
 
 
 @pytest.mark.parametrize(("line", "killed"), [("VM still running - terminating now with SIGTERM", True), ("OK", False)])
@@ -135,7 +135,7 @@ def test_only_the_log_of_a_shutdown_shows_a_kill(line, killed, monkeypatch):
     ],
 )
 def test_a_node_that_reboots_only_stops_a_stranded_vm(guest, chosen_s, command):
-    assert reboot._shutdown_command(SimpleNamespace(guest=guest, chosen_s=chosen_s)) == command
+    assert reboot.shutdown_command(SimpleNamespace(guest=guest, chosen_s=chosen_s)) == command
 
 
 def seen(guest, *rows):
@@ -150,7 +150,7 @@ def watch(monkeypatch, readings, *, answered=True, log="OK", chosen_s=0):
         return clock.monotonic() - NOW
 
     request = Mock(return_value=answered)
-    monkeypatch.setattr(shutdown, "_request", request)
+    monkeypatch.setattr(shutdown, "request_shutdown", request)
     monkeypatch.setattr(shutdown, "read_power", lambda *_given: readings[max(at for at in readings if at <= second())])
     monkeypatch.setattr(shutdown.tasks, "TaskLog", lambda _upid: Mock(read_on=Mock(return_value=[log])))
     end = "off"

@@ -87,7 +87,7 @@ def settling(monkeypatch, change):
     it.target.read_copy.return_value = it.new
     it._undo.side_effect = lambda _old: iter(())
     it.attempt.configure_mock(start_refused=True, snapshot="", volumes={"tank:vm-100-disk-1"})
-    for name in ("may_delete", "_never_ran"):
+    for name in ("may_delete", "never_ran"):
         setattr(it, name, partial(getattr(settle.Settlement, name), it))
     it.configure_mock(**change)
     return it

@@ -173,13 +173,13 @@ def test_each_change_of_a_job_that_touches_its_target_passes_the_gate(before, af
 def test_old_volumes_only_go_while_the_guest_is_still_on_its_node(answer, refused, monkeypatch):
     monkeypatch.setattr(repair, "require_replica_unused", Mock())
     monkeypatch.setattr(repair.read, "config", Mock(side_effect=[answer]))
-    assert is_refused(repair._require_as_planned, Mock(), Mock(guest=GUEST)) == refused
+    assert is_refused(repair.require_as_planned, Mock(), Mock(guest=GUEST)) == refused
 
 
 def test_old_volumes_only_go_while_nothing_on_the_target_uses_them(monkeypatch):
     monkeypatch.setattr(repair, "require_replica_unused", Mock(side_effect=Blocked("in use")))
     monkeypatch.setattr(repair.read, "config", Mock(return_value=OWNER))
-    assert is_refused(repair._require_as_planned, Mock(), Mock(guest=GUEST))
+    assert is_refused(repair.require_as_planned, Mock(), Mock(guest=GUEST))
 
 
 @pytest.mark.parametrize(

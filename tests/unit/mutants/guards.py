@@ -8,23 +8,23 @@ BY_STEP = {
         "execution/node/cordon.py": "require_uncordoned require_in_service require_not_stopping",
     },
     "cancel": {
-        "execution/move/follow.py": "_enforces_max_pause _exceeds_max_pause _has_endless_mirror",
-        "execution/move/observe.py": "_is_stalled_by_lost_target",
+        "execution/move/follow.py": "enforces_max_pause exceeds_max_pause has_endless_mirror",
+        "execution/move/observe.py": "is_stalled_by_lost_target",
         "execution/move/outcome.py": "handle_timeout",
         "execution/storage/move_disk.py": "_handle_timeout",
     },
     "shut-down-pinned": {
-        "execution/drain/stop.py": "_plan _guests_to_stop _is_due _budget_excess",
-        "execution/power/reboot.py": "_shutdown_command",
+        "execution/drain/stop.py": "plan_groups guests_to_stop _is_due budget_excess",
+        "execution/power/reboot.py": "shutdown_command",
     },
     "shut-down-for-disk": {"execution/storage/shutdown.py": "plan_shutdown"},
     "delete-moved-disk": {
         "checks/disks.py": "check_other_volume_users",
-        "execution/storage/prepare.py": "_require_volumes_on_target",
+        "execution/storage/prepare.py": "require_volumes_on_target",
     },
-    "remove-storage": {"execution/storage/zfs_storage.py": "_unlisted_nodes"},
+    "remove-storage": {"execution/storage/zfs_storage.py": "unlisted_nodes"},
     "remove-replica": {
-        "execution/replication/decide.py": "_refuse_last_copy",
+        "execution/replication/decide.py": "refuse_last_copy",
         "planning/replication/replica_set.py": "proven usable missing_for_removal",
     },
     "discard-old-replica": {
@@ -41,17 +41,17 @@ BY_STEP = {
     },
     "remove-upgrade-pool": {"execution/upgrade/lock_pool.py": "unlock"},
     "fence": {"execution/recovery/proof.py": "require_fit_to_fence"},
-    "lower-votes": {"execution/recovery/proof.py": "require_quorum _reason_not_to_lower_votes"},
+    "lower-votes": {"execution/recovery/proof.py": "require_quorum reason_not_to_lower_votes"},
     "take-guest": {"execution/node/life.py": "sign_of_life", "execution/recovery/proof.py": "require_off"},
     "take-misplaced": {
-        "execution/recovery/ha.py": "_end_tasks _why_in_use",
-        "execution/recovery/misplaced.py": "_reason_not_to_move",
+        "execution/recovery/ha.py": "end_tasks why_in_use",
+        "execution/recovery/misplaced.py": "reason_not_to_move",
         "planning/recovery/misplaced.py": (
             "choose_holder has_own_data may_have_own_data _is_surely_the_original _are_aligned _is_newest _has_run_last"
         ),
     },
     "kill-receiver": {
-        "execution/recovery/receivers.py": "_is_ours _has_sender _kill_on",
+        "execution/recovery/receivers.py": "is_ours is_being_sent _kill_on",
         "model/zfs/streams.py": "has_sender",
     },
     "roll-back": {
@@ -65,27 +65,27 @@ BY_STEP = {
     "destroy-drill-guest": {"execution/failover/drill_steps.py": "remove"},
     "destroy-import": {
         "execution/imports/existing.py": "may_be_used",
-        "execution/imports/importing.py": "_discard _remove",
+        "execution/imports/importing.py": "discard_vm remove_vm",
     },
     "switch-clusters": {
         "execution/remote/attempt.py": "took_over",
         "execution/remote/deletion.py": "why_target_may_be_replaced",
     },
     "remove-remains": {"execution/remote/settle.py": "_remove_remains"},
-    "go-back": {"execution/remote/settle.py": "_never_ran _return_to_source"},
+    "go-back": {"execution/remote/settle.py": "never_ran _return_to_source"},
     "delete-source": {
         "execution/remote/deletion.py": "reason_to_keep_source",
         "execution/remote/settle.py": "may_delete _delete_source",
     },
     "offsite-copy": {"planning/offsite/jobs.py": "_copy_conflict"},
-    "offsite-replace": {"execution/offsite/restore_guest.py": "require_free_id lost_config _require_dead"},
+    "offsite-replace": {"execution/offsite/restore_guest.py": "require_free_id lost_config require_dead"},
     "offsite-clean": {"execution/offsite/restore_guest.py": "require_free_names"},
-    "revoke": {"execution/api_access.py": "_secret_file", "planning/access.py": "_is_replaced"},
+    "revoke": {"execution/api_access.py": "usable_secret_file", "planning/access.py": "_is_replaced"},
 }
 BY_CONCERN = {
     "identity of guests": {
         "model/guests/identity.py": "compare_identities _known_and_equal _known_and_different",
-        "execution/guest/debts.py": "_why_void",
+        "execution/guest/debts.py": "why_void",
         "execution/offsite/restore_guest.py": "require_same_guest",
     },
     "volumes that are needed": {
@@ -96,11 +96,11 @@ BY_CONCERN = {
         "execution/volume_gate.py": "_ask",
         "execution/storage/old_disks.py": "require_sources_unneeded",
         "execution/replication/writes.py": "require_target_unused",
-        "execution/replication/repair.py": "_require_as_planned",
+        "execution/replication/repair.py": "require_as_planned",
     },
     "snapshots of other tools": {
         "execution/volume_gate.py": (
-            "snapshots_lost_with require_replica_snapshots_unneeded _snapshots_only_on_replica _lacking_on_own_node"
+            "snapshots_lost_with require_replica_snapshots_unneeded _snapshots_only_on_replica lacking_on_own_node"
         ),
         "execution/zfs/foreign_snapshots.py": "list_datasets _foreign_names _own_snapshots",
     },
@@ -109,7 +109,7 @@ BY_CONCERN = {
         "checks/restarts.py": "check_pending_changes",
         "checks/start_again.py": "check_start_on_own_node _remedy_if_certain _check_volume _check_mapping_entries",
         "execution/power/verdict.py": "judge",
-        "execution/power/shutdown.py": "shut_down _request _stop_through_ha _why_failed _is_overdue was_killed",
+        "execution/power/shutdown.py": "shut_down request_shutdown _stop_through_ha _why_failed _is_overdue was_killed",
     },
     "controller and gateway": {
         "checks/lifelines.py": "_check_lifelines",
@@ -134,11 +134,11 @@ BY_CONCERN = {
         "execution/drift/consent.py": (
             "judge_steps refuse_empty_rules why_id_is_needed require_reviewed has_destructive_step"
         ),
-        "execution/drift/departure.py": "_require_as_planned",
-        "execution/drift/disks.py": "_remove_storage_id",
+        "execution/drift/departure.py": "require_as_planned",
+        "execution/drift/disks.py": "remove_storage_id",
         "execution/drift/identity.py": "is_rehearsal require_own_cluster",
         "execution/drift/plan.py": "plan_id",
-        "execution/drift/replicas.py": "_why_plan_is_outdated _objection_to_removal",
+        "execution/drift/replicas.py": "why_plan_is_outdated _objection_to_removal",
     },
     "encryption": {
         "checks/disks.py": "check_disk_encryption",

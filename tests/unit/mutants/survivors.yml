@@ -8,8 +8,8 @@ Only a pause between two looks:
   - execution/failover/drill_steps.py remove LeftOut yield 5.0
   - execution/remote/settle.py _remove_remains LeftOut yield 6.0
 The proof is then read more often:
-  - "execution/offsite/restore_guest.py _require_dead NeverTrue if node in self._dead:"
-  - execution/offsite/restore_guest.py _require_dead LeftOut self._dead.add(node)
+  - "execution/offsite/restore_guest.py require_dead NeverTrue if node in self._dead:"
+  - execution/offsite/restore_guest.py require_dead LeftOut self._dead.add(node)
 It only adds a line to the trace:
   - execution/failover/drill_steps.py remove LeftOut log_ignored(error)
   - execution/upgrade/versions.py require_offered LeftOut log_ignored(error)

@@ -14,7 +14,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.read im
     _read_receivers,
     read_guests,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.reservations import ZvolSpace, _list_zvols
+from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.reservations import ZvolSpace, list_zvols
 from ansible_collections.pve.mobility.plugins.module_utils.model.zfs.zfs_owner import Owner
 from tests.unit.api.canned import CannedHost, outcome
 
@@ -22,9 +22,7 @@ from tests.unit.api.canned import CannedHost, outcome
 def test_lines_that_are_no_rows_are_passed_over():
     assert parse_encryption("a warning\ntank\taes\nother\toff\n") == {"tank": True, "other": False}
     assert list(property_markers("a warning\n")) == []
-    assert _list_zvols(CannedHost({"": "a warning\nb\t-\t2\nc\t1\t2\n"}), "pve1") == {
-        "c": ZvolSpace(reserved=1, used=2)
-    }
+    assert list_zvols(CannedHost({"": "a warning\nb\t-\t2\nc\t1\t2\n"}), "pve1") == {"c": ZvolSpace(reserved=1, used=2)}
     assert _parse_zsync_state("[1]") == {}
 
 

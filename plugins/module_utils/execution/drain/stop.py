@@ -40,18 +40,18 @@ class Shutdowns:
 
     def admit(self) -> Steps:
         """Return the groups of guests in their order, once they can shut down; none if they must keep running."""
-        guests = yield from self.cluster.ask(self._guests_to_stop)
+        guests = yield from self.cluster.ask(self.guests_to_stop)
         try:
             yield from await_ready(self.cluster, [guest for guest in guests if guest.vmid not in self.state.stopped])
         except Locked as error:
             self.state.not_stopped |= {guest.vmid: error.message for guest in guests}
             return []
-        return (yield from self.cluster.ask(self._plan))
+        return (yield from self.cluster.ask(self.plan_groups))
 
-    def _plan(self) -> list[list[Shutdown]]:
+    def plan_groups(self) -> list[list[Shutdown]]:
         # The list of guests shows late that a user has stopped one.
-        guests = [guest for guest in self._guests_to_stop() if self._is_due(read_power(self.view.session, guest).guest)]
-        if why := next(filter(None, self._budget_excess(guests)), ""):
+        guests = [guest for guest in self.guests_to_stop() if self._is_due(read_power(self.view.session, guest).guest)]
+        if why := next(filter(None, self.budget_excess(guests)), ""):
             self.state.not_stopped |= {guest.vmid: why for guest in guests}
             return []
         return plan_shutdowns(self.view.cached_state(), guests, self.timeout)
@@ -59,7 +59,7 @@ class Shutdowns:
     def _note(self, guest: Guest, state: str) -> None:
         self.state.note(state, row=guest_row(guest, state))
 
-    def _guests_to_stop(self) -> list[Guest]:
+    def guests_to_stop(self) -> list[Guest]:
         """Return the guests to shut down."""
         found = []
         for stay in self.state.stays:
@@ -74,7 +74,7 @@ class Shutdowns:
         """Whether it runs, or this work has asked it to stop. One that a user has stopped is not ours to start."""
         return guest.running or self.state.stopped.get(guest.vmid, {}).get("state") == "stopping"
 
-    def _budget_excess(self, guests: list[Guest]) -> list[str]:
+    def budget_excess(self, guests: list[Guest]) -> list[str]:
         """Return for each budget why stopping the guests would exceed it; empty text where it would not."""
         policy = self.view.policy
         budgets = budgets_of(self.view.guests(), policy.max_down, policy.failing) if guests else ()

@@ -213,7 +213,7 @@ def _removal_step(run: ApplyRun, source: str, target: str, same: bool, leaving: 
     step = ApplyStep(
         STORAGES,
         what,
-        partial(_remove_storage_id, run, source, target, same),
+        partial(remove_storage_id, run, source, target, same),
         facts=("remove storage", source, run.seen.found.zfs[source].get("pool"), target),
         needs=frozenset({REMOVALS}),
     )
@@ -258,7 +258,7 @@ def _rehearse_removal(run: ApplyRun, storage: str, target: str, same: bool, leav
             )
 
 
-def _remove_storage_id(run: ApplyRun, storage: str, target: str, same: bool) -> Mapping[str, Any]:
+def remove_storage_id(run: ApplyRun, storage: str, target: str, same: bool) -> Mapping[str, Any]:
     """Remove the storage ID, unless a guest may still use it.
 
     No data is deleted: the datasets stay as they are.

@@ -68,7 +68,7 @@ def review_all(
     everything = [*records, *others]
     found = []
     for record in records:
-        void = {debt: why for debt in _guests_of(record) if (why := _why_void(debt, guests.get(debt.vmid), occupants))}
+        void = {debt: why for debt in _guests_of(record) if (why := why_void(debt, guests.get(debt.vmid), occupants))}
         notes = {debt.vmid: f"The {record.title} neither starts nor migrates {why}." for debt, why in void.items()}
         rest = pending_undo.without_guests(record, void)
         # A recovery only moves guests to its own node.
@@ -107,7 +107,7 @@ def _recorded_identity(debt: RecordedGuest) -> Identity:
     return parse_marks(debt.marks, seen=debt.since)
 
 
-def _why_void(debt: RecordedGuest, guest: Guest | None, occupants: Occupants) -> str:
+def why_void(debt: RecordedGuest, guest: Guest | None, occupants: Occupants) -> str:
     """Return why a debt no longer applies, as the end of a sentence; empty if it stands.
 
     A guest that is only missing may be hidden from us.

@@ -162,10 +162,10 @@ class VmImport:
                     why_disks_may_be_outdated, self.cluster.session, self.plan.node, note, config, source
                 )
                 if why:
-                    yield from self._discard(why, own)
+                    yield from self.discard_vm(why, own)
                     continue
                 if own - _disk_keys(vm):
-                    yield from self._discard("an older version of pve.mobility chose another disk controller", own)
+                    yield from self.discard_vm("an older version of pve.mobility chose another disk controller", own)
                     continue
             if note.live and not (yield from self._live_is_complete(vm, config)):
                 continue
@@ -211,12 +211,12 @@ class VmImport:
             done |= changed_settings(vm, config)
         yield from self.cluster.ask(session.put, f"{self.path}/config", done)
 
-    def _discard(self, why: str, own: Collection[str]) -> Steps:
+    def discard_vm(self, why: str, own: Collection[str]) -> Steps:
         """Destroy the VM with what an earlier run has copied.
 
         :raises Conflict: the VM may hold the only copy of some data.
         """
-        if not (yield from self._remove(own)):
+        if not (yield from self.remove_vm(own)):
             raise Conflict(
                 f"The import as {self.row['vmid']} cannot be resumed, because {why}. That VM may have been used"
                 f" meanwhile: delete it, or accept {RESTART.id} to keep its disks."
@@ -268,7 +268,7 @@ class VmImport:
                     f"It runs as {number}, but another run has imported it as {twin.vmid} at the same time. Stop and"
                     " delete one of them, and run this again."
                 )
-            yield from self._discard(f"another run has imported it as {twin.vmid}", _disk_keys(vm))
+            yield from self.discard_vm(f"another run has imported it as {twin.vmid}", _disk_keys(vm))
 
     def _request_vm(self, vm: NewVm, source: ForeignVm, lock: Lease | None) -> Steps:
         """Request the creation of the VM and return its task; None if it has to be looked for again."""
@@ -332,13 +332,13 @@ class VmImport:
             if there:
                 kept = f"{format_count(len(there), 'disk')} of {len(vm.disks)}"
                 failure.message += f" {self.row['vmid']} keeps {kept}. Run this again to continue, or delete it."
-            elif not (yield from self._remove(_disk_keys(vm))):
+            elif not (yield from self.remove_vm(_disk_keys(vm))):
                 failure.message += f" {self.row['vmid']} is kept, because it may have been used."
             raise
         finally:
             self.disk = None
 
-    def _remove(self, own: Collection[str]) -> Steps:
+    def remove_vm(self, own: Collection[str]) -> Steps:
         """Destroy the VM unless it may have been used, and return whether it is gone.
 
         :param own: the keys of the disks that the import creates.
@@ -386,7 +386,7 @@ class VmImport:
             return True
         if config.get("lock"):
             raise self._locked_error(f"{ended.exitstatus}.")
-        if not (yield from self._remove(_disk_keys(vm))):
+        if not (yield from self.remove_vm(_disk_keys(vm))):
             raise Conflict(
                 f"The live import as {self.row['vmid']} has failed, and that VM may have been used meanwhile. Delete it"
                 " if nothing on it is needed, and run this again."

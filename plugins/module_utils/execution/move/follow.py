@@ -98,9 +98,9 @@ class MoveFollower(MoveObserver):
             raise outcome.ha_refusal_error(self, self.refusal.upid.text, self.refusal.lines, self.exitstatus)
         if verdict.state is MoveState.FAILED:
             raise outcome.failed_move_error(self, verdict)
-        if self._enforces_max_pause and self._exceeds_max_pause and self._cancel():
+        if self.enforces_max_pause and self.exceeds_max_pause and self._cancel():
             self.moving.cancelled_at_ms = self.progress.allowed_pause_ms or 0
-        if self._has_endless_mirror:
+        if self.has_endless_mirror:
             self._mirror_cancelled = self._cancel()
         is_before_switch = self.moving.task and not self.landed and self.progress.phase is not Phase.FINISHING
         if self._danger and is_before_switch and self._cancel():
@@ -126,14 +126,14 @@ class MoveFollower(MoveObserver):
             # The next poll asks again, if the log still shows the same.
             self.read_at = -math.inf
         except ApiError as error:
-            if self._has_endless_mirror:
+            if self.has_endless_mirror:
                 raise outcome.endless_mirror_error(self, error) from None
             self.notes.append(f"The migration of {self.moving.label} could not be cancelled: {error.message}")
             self._danger = ""
         return False
 
     @property
-    def _enforces_max_pause(self) -> bool:
+    def enforces_max_pause(self) -> bool:
         """Whether memory is being sent, and the move would be cancelled for ``max_pause``."""
         moving = self.moving
         sending = self.progress.phase is Phase.MEMORY and not self.landed
@@ -141,11 +141,11 @@ class MoveFollower(MoveObserver):
         return self.cancels and bool(moving.max_pause_ms) and sending and not tried
 
     @property
-    def _exceeds_max_pause(self) -> bool:
+    def exceeds_max_pause(self) -> bool:
         return (self.progress.allowed_pause_ms or 0) > self.moving.max_pause_ms
 
     @property
-    def _has_endless_mirror(self) -> bool:
+    def has_endless_mirror(self) -> bool:
         """Whether the move is to be cancelled now, because the copy of a disk will not end."""
         if not self.cancels or self.landed or self._mirror_cancelled:
             return False
@@ -156,7 +156,7 @@ class MoveFollower(MoveObserver):
         if self._steps is not None:
             return self._steps.pause()
         struggles = self.progress.allowed_pause_ms or self.progress.dirty_rate
-        if self._danger or (self._enforces_max_pause and struggles):
+        if self._danger or (self.enforces_max_pause and struggles):
             # The allowed pause can double twice in two seconds.
             return CLOSELY
         if self.expected is None or self.moving.ha or self.moving.max_pause_ms:

@@ -25,7 +25,7 @@ def died_at(session: Session, state: ClusterState, node: str) -> int | None:
 
     Its statistics miss a node that has come back briefly. Its tasks, and the copies that it has received, do not.
     """
-    missed = _first_missed_report(session, state, node)
+    missed = first_missed_report(session, state, node)
     if missed is None:
         return None
     signs = [job.last_sync for job in state.replication_jobs if job.target == node]
@@ -34,7 +34,7 @@ def died_at(session: Session, state: ClusterState, node: str) -> int | None:
     return max([missed, *signs])
 
 
-def _first_missed_report(session: Session, state: ClusterState, node: str) -> int | None:
+def first_missed_report(session: Session, state: ClusterState, node: str) -> int | None:
     """Return the Unix time of the first report that an offline node has missed; None if that is unknown."""
     rows, step = _read_rrd_rows(session, f"/nodes/{node}", "memtotal")
     # Its HA agent is more exact, unless that had stopped before.

@@ -42,12 +42,12 @@ def lost_provided(session: Session, host: Host, node: str, baseline: Health, acc
             continue
         if check == "services":
             lost.append(LostPart(part, f"the service {name} is not enabled and running", f"systemctl status {name}"))
-        elif _is_defined(session, host, node, name):
+        elif is_defined(session, host, node, name):
             lost.append(LostPart(part, f"the storage {name} is no longer listed", "pvesm status"))
     return lost
 
 
-def _is_defined(session: Session, host: Host, node: str, storage: str) -> bool:
+def is_defined(session: Session, host: Host, node: str, storage: str) -> bool:
     """Return whether a storage is still enabled for the node. Only the file has those whose plugin is broken."""
     host.prove(session, None)
     sections = dict(_SECTION.findall(host.read("cat", "/etc/pve/storage.cfg")))

@@ -75,7 +75,7 @@ class Target:
         """
         lost = self.lost_config(vmid)
         if lost:
-            self._require_dead(self.guests[vmid])
+            self.require_dead(self.guests[vmid])
         return lost
 
     def lost_config(self, vmid: int) -> str:
@@ -109,7 +109,7 @@ class Target:
                 f" is lost and is to be replaced, move {path} away first."
             )
 
-    def _require_dead(self, guest: Mapping[str, Any]) -> None:
+    def require_dead(self, guest: Mapping[str, Any]) -> None:
         """Check that the guest's offline node is really off, and that HA will not start the guest.
 
         :raises MobilityError: the guest may still run there, or HA may start it.

@@ -36,7 +36,7 @@ def reboot_script(groups: Sequence[Sequence[Shutdown]]) -> str:
     """Return the script for the node: each group is shut down, and is started again if anything after that fails."""
     script = _reboot([item for group in groups for item in group if item.guest.managed])
     for group in reversed(groups):
-        requests = " & ".join(map(_shutdown_command, group))
+        requests = " & ".join(map(shutdown_command, group))
         waits = " && ".join(_wait_command(item, _wait_s(item)) for item in group)
         starts = "; ".join(map(_start_command, group))
         script = f"{requests} & {waits} && wait && {{ {script}; }}; {starts}"
@@ -64,7 +64,7 @@ def _reboot(managed: Sequence[Shutdown]) -> str:
     return f"systemctl stop pve-ha-lrm && {{ {if_empty}; }}; systemctl start pve-ha-lrm"
 
 
-def _shutdown_command(item: Shutdown) -> str:
+def shutdown_command(item: Shutdown) -> str:
     if item.guest.condition is Condition.STRANDED:
         return f"qm stop {item.guest.vmid}"
     return f"{item.guest.tool} shutdown {item.guest.vmid} --timeout {item.chosen_s or STOP_TIMEOUT_S}"

@@ -69,7 +69,7 @@ def shut_down(cluster: ClusterSteps, guest: Guest, chosen_s: int) -> Steps:
         is_due = asked_at is None or now - asked_at > _LOST_ANSWER_S
         if power.guest.running and is_due and not (answered or new):
             asked_at = now
-            answered = yield from cluster.ask(_request, session, power.guest, chosen_s)
+            answered = yield from cluster.ask(request_shutdown, session, power.guest, chosen_s)
         elif why := _why_failed(session, power, new, chosen_s):
             raise TaskFailed(f"it could not be shut down: {why}.")
         elif _is_overdue(power, chosen_s, waited_s=now - (begun_at or began), has_begun=begun_at is not None):
@@ -81,7 +81,7 @@ def shut_down(cluster: ClusterSteps, guest: Guest, chosen_s: int) -> Steps:
     return power.guest
 
 
-def _request(session: Session, guest: Guest, chosen_s: int) -> bool:
+def request_shutdown(session: Session, guest: Guest, chosen_s: int) -> bool:
     """Send the request, and return whether it was answered. HA takes the time limit from this request alone."""
     try:
         if guest.managed and not may_set_limit(session, guest):

@@ -130,21 +130,21 @@ def take_from_ha(run: Recovery, misplaced: Sequence[Misplaced]) -> list[Misplace
                 refusal = set_state(run, guest.sid, "disabled" if service.state == "error" else "ignored")
                 obstacles[guest.vmid] = f"HA still manages it ({refusal or service.state})"
             else:
-                obstacles[guest.vmid] = _end_tasks(run, guest)
+                obstacles[guest.vmid] = end_tasks(run, guest)
         return not any(obstacles.values())
 
     run.wait(done, LET_GO_S, POLL, f"HA to let go of {_labels(guests)}")
     now = {guest.vmid: guest for guest in run.session.retry(partial(read_resources, run.session)).guests}
     free = []
     for one in misplaced:
-        if why := obstacles[one.guest.vmid] or _why_in_use(run, one.guest, now.get(one.guest.vmid)):
+        if why := obstacles[one.guest.vmid] or why_in_use(run, one.guest, now.get(one.guest.vmid)):
             run.result.of(one.guest).fail(f"{one.situation}, but {why}: run this again")
         else:
             free.append(one)
     return free
 
 
-def _end_tasks(run: Recovery, guest: Guest) -> str:
+def end_tasks(run: Recovery, guest: Guest) -> str:
     """Cancel the starts that wait for a missing disk, and return what still works on the guest."""
     active = guest_history(run.session, guest.vmid, guest.node).running()
     for start in active.of_type(*STARTS):
@@ -153,7 +153,7 @@ def _end_tasks(run: Recovery, guest: Guest) -> str:
     return f"its task {active[0].type} does not end" if active else ""
 
 
-def _why_in_use(run: Recovery, planned: Guest, now: Guest | None) -> str:
+def why_in_use(run: Recovery, planned: Guest, now: Guest | None) -> str:
     """Return why the guest's configuration must not be moved now; empty if it may."""
     if now is None or now.node != planned.node:
         return "it has been moved or deleted meanwhile"

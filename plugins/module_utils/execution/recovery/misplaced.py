@@ -109,7 +109,7 @@ def _check_misplaced(run: Recovery, finder: DiskFinder, item: Casualty) -> Mispl
     if ha_state and start:
         ha_state = "started"
     keys = [disk.key for disk in lacking] or [f"the key of {root}" for root in locked]
-    obstacle = _reason_not_to_move(run, finder, item)
+    obstacle = reason_not_to_move(run, finder, item)
     if ha_state and run.state.ha is not None and run.state.ha.disarm_mode:
         obstacle = obstacle or "HA is disarmed, and would not notice a move (run ha-manager crm-command arm-ha)"
     if config.lock == "migrate":
@@ -135,7 +135,7 @@ def _should_start(run: Recovery, item: Casualty, ha_state: str) -> bool:
     return last_start is not None and not last_start.good
 
 
-def _reason_not_to_move(run: Recovery, finder: DiskFinder, item: Casualty) -> str:
+def reason_not_to_move(run: Recovery, finder: DiskFinder, item: Casualty) -> str:
     """Return why the guest's own node may have its newest data, which a move would leave behind."""
     config, node = item.config, item.guest.node
     lacking, present = finder.lacking(config, node), finder.present(config, node)

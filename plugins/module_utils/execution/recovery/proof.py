@@ -59,7 +59,7 @@ def require_quorum(run: Recovery) -> None:
     state, session, votes = run.state, run.session, run.state.voting
     if state.quorate is not False:
         return
-    if obstacle := _reason_not_to_lower_votes(run):
+    if obstacle := reason_not_to_lower_votes(run):
         text = f"The remaining nodes have no quorum ({votes.tally(state.offline)}). {obstacle}"
         if not run.check or run.request.powered_off:
             raise NoQuorum(text)
@@ -81,7 +81,7 @@ def require_quorum(run: Recovery) -> None:
     )
 
 
-def _reason_not_to_lower_votes(run: Recovery) -> str:
+def reason_not_to_lower_votes(run: Recovery) -> str:
     """Return why the expected votes cannot or may not be lowered; empty if they may."""
     offline = run.state.offline
     if others := sorted(offline - {run.node, *run.request.powered_off}, key=natural_sort_key):

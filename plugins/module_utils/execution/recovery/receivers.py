@@ -69,14 +69,14 @@ class WaitingReceivers:
         try:
             here = parse_receivers(self._processes(node))
             senders = cache(self._processes)
-            waiting = [item for item in here if self._is_ours(item) and not self._has_sender(item, node, senders)]
+            waiting = [item for item in here if self.is_ours(item) and not self.is_being_sent(item, node, senders)]
         except Lost as error:
             self.unsafe[node] = f"{error.message.rstrip('.')}, so a receiver may wait there"
             return
         if waiting:
             self.found[node] = waiting
 
-    def _is_ours(self, item: StreamReceiver) -> bool:
+    def is_ours(self, item: StreamReceiver) -> bool:
         """Return whether the receiver is for a disk of a guest that this recovery concerns."""
         if item.vmid not in self._guests:
             return False
@@ -85,7 +85,7 @@ class WaitingReceivers:
             return True
         return item.dataset.rpartition("/")[0] in self._pools
 
-    def _has_sender(self, item: StreamReceiver, node: str, processes: Callable[[str], str]) -> bool:
+    def is_being_sent(self, item: StreamReceiver, node: str, processes: Callable[[str], str]) -> bool:
         """Return whether something may still be sending to the receiver.
 
         Only the guest's own node sends its disks, unless it arrives from another cluster.

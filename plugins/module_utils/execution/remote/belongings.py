@@ -75,7 +75,7 @@ def attach(side: Side, guest: Guest, wanted: Belongings, source: Side, notes: li
         if not rule.group:
             changes.append((f"HA rule {rule.id}", _join_rule, [rule, wanted.comments.get(rule.id)]))
     if wanted.pool:
-        changes.append((f"pool {wanted.pool}", _join_pool, [wanted.pool]))
+        changes.append((f"pool {wanted.pool}", join_pool, [wanted.pool]))
     for name in wanted.backups:
         changes.append((f"backup job {name}", backup_jobs.join, [name, wanted.pool, source, notes]))
     return _apply(side, guest, changes)
@@ -230,7 +230,7 @@ def _pool_writer(side: Side) -> Session:
     return side.newest()
 
 
-def _join_pool(side: Side, guest: Guest, pool: str) -> bool:
+def join_pool(side: Side, guest: Guest, pool: str) -> bool:
     """Add the guest to a pool, creating it if needed. Return True if it stays in another pool.
 
     Somebody has chosen that other pool meanwhile.

@@ -221,7 +221,7 @@ class Settlement:
         if new.guest.status == "running" or new.guest.lock:
             return
         shells = not (source.shell_problem(old.guest.node) or target.shell_problem(arrival.node))
-        if not shells or not (yield from self._never_ran(new)):
+        if not shells or not (yield from self.never_ran(new)):
             unlock = f"{'qm' if arrival.type == 'qemu' else 'pct'} unlock {old.guest.vmid}"
             result.notes.append(
                 "Fix the cause and run this again. Or return to the source, and lose whatever it wrote on the target:"
@@ -235,7 +235,7 @@ class Settlement:
             result.notes.append("Its copy in the target had never run, and was removed.")
             yield from self._undo(old)
 
-    def _never_ran(self, new: GuestCopy) -> Steps:
+    def never_ran(self, new: GuestCopy) -> Steps:
         """Return whether the copy in the target is known never to have run.
 
         That is only known of a container whose move has just ended. Later, somebody may have worked on its disks.

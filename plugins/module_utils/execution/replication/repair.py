@@ -98,12 +98,12 @@ def clear_old_volumes(
     _note_kept_datasets(session, repairs, report)
     for repair in repairs:
         if repair.old:
-            _require_as_planned(session, repair)
+            require_as_planned(session, repair)
         for old in repair.old:
             _clear_old_volume(session, repair, old)
 
 
-def _require_as_planned(session: Session, repair: ReplicaRepair) -> None:
+def require_as_planned(session: Session, repair: ReplicaRepair) -> None:
     """Look again just before old volumes go: the guest may have moved onto them, or another one may use them.
 
     :raises Conflict: the guest has left its node, or is locked.

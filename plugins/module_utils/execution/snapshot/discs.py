@@ -119,10 +119,10 @@ def _ask_api(session: Session, guest: Guest, config: GuestConfig) -> _Answers | 
 def _ask_shells(session: Session, vms: Sequence[_Answers]) -> None:
     """Complete the answers of VMs as root on their nodes."""
     without_locks = [vm for vm in vms if not vm.locks]
-    for vm, answer in _run_for_each(session, without_locks, _monitor_command):
+    for vm, answer in _run_for_each(session, without_locks, monitor_command):
         vm.locks = parse_tray_locks(str(answer))
     without_mounts = [vm for vm in vms if vm.is_agent_denied and vm.doubtful]
-    for vm, answer in _run_for_each(session, without_mounts, _mounts_command):
+    for vm, answer in _run_for_each(session, without_mounts, mounts_command):
         vm.mounted = parse_disc_mounted(answer)
 
 
@@ -142,9 +142,9 @@ def _run_for_each(
                     yield vm, json.loads(answer)
 
 
-def _mounts_command(guest: Guest) -> tuple[str, ...]:
+def mounts_command(guest: Guest) -> tuple[str, ...]:
     return ("pvesh", "get", f"{guest.path}/agent/get-fsinfo", "--output-format", "json")
 
 
-def _monitor_command(guest: Guest) -> tuple[str, ...]:
+def monitor_command(guest: Guest) -> tuple[str, ...]:
     return ("pvesh", "create", f"{guest.path}/monitor", "--command", _INFO_BLOCK, "--output-format", "json")

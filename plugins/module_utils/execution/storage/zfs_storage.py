@@ -87,7 +87,7 @@ def run(session: Session, request: ZfsStorageRequest, check: bool = False) -> di
         _require_privileges(host.session, request, change, resources)
         refuse_if_keys_would_be_lost(host, STORAGE, request.accept)
         states = _read_node_states(host.session, change, resources)
-        findings = _check_change(host.session, request, change, states, resources, rows)
+        findings = check_change(host.session, request, change, states, resources, rows)
         if check:
             return _result(host, change, states, findings, request.accept)
         try:
@@ -160,7 +160,7 @@ def _read_node_states(session: Session, change: StorageChange, resources: Resour
         return storage_on_nodes(read_nodes(reader, resources), change.id, dataset)
 
 
-def _check_change(
+def check_change(
     session: Session,
     request: ZfsStorageRequest,
     change: StorageChange,
@@ -215,7 +215,7 @@ def _read_loss(
         require_storage_visible(session, change.id, owners - guests.keys())
         vms = [guest for guest in resources.guests if guest.type == "qemu" and guest.node in asked]
         configs = [config for _guest, config in read_configs(reader, vms)]
-        unseen = reader.reasons("guest_configs") | _unlisted_nodes(reader, change, concerned)
+        unseen = reader.reasons("guest_configs") | unlisted_nodes(reader, change, concerned)
         if len(ids) > 1:
             volumes = _without_aliased_volumes(reader, change, ids, volumes, guests)
     jobs = [parse_backup_job(row) for row in session.get("/cluster/backup") or ()]
@@ -241,7 +241,7 @@ def _without_aliased_volumes(
     return {node: [item for item in found if item.volid not in only_by_alias] for node, found in volumes.items()}
 
 
-def _unlisted_nodes(reader: Reader, change: StorageChange, losing: Iterable[StorageOnNode]) -> dict[str, str]:
+def unlisted_nodes(reader: Reader, change: StorageChange, losing: Iterable[StorageOnNode]) -> dict[str, str]:
     """Return the nodes that lose something and could not list their volumes, with the reason."""
     found = reader.reasons(VOLUMES)
     for item in losing:

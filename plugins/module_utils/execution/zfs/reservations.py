@@ -29,7 +29,7 @@ def read_zvols(session: Session, nodes: Collection[str]) -> dict[str, dict[str, 
         return {}
     now = session.clock.monotonic()
     due = [node for node in sorted(nodes) if node not in session.zvols or now - session.zvols[node][0] > _FRESH_S]
-    answers = dict(ask_nodes(session, due, _list_zvols))
+    answers = dict(ask_nodes(session, due, list_zvols))
     found = {}
     for node in nodes:
         if node in due:
@@ -40,7 +40,7 @@ def read_zvols(session: Session, nodes: Collection[str]) -> dict[str, dict[str, 
     return found
 
 
-def _list_zvols(host: Host, _node: str) -> dict[str, ZvolSpace]:
+def list_zvols(host: Host, _node: str) -> dict[str, ZvolSpace]:
     found = {}
     for line in host.read(*_LIST_ZVOLS).splitlines():
         name, *numbers = line.split("\t")

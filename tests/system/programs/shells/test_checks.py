@@ -5,14 +5,14 @@
 import json
 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.host import Output, ScriptHost
-from ansible_collections.pve.mobility.plugins.module_utils.execution.node.provided import _is_defined
+from ansible_collections.pve.mobility.plugins.module_utils.execution.node.provided import is_defined
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.discs import (
-    _monitor_command,
-    _mounts_command,
+    monitor_command,
+    mounts_command,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.huge_pages import read_free_pages
 from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.listing import run_listing
-from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.reservations import _list_zvols
+from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.reservations import list_zvols
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
 from ansible_collections.pve.mobility.plugins.module_utils.model.moves.discs import parse_disc_mounted, parse_tray_locks
 from ansible_collections.pve.mobility.plugins.module_utils.model.zfs.datasets import parse_datasets
@@ -96,9 +96,9 @@ def test_the_shell_shows_a_locked_tray_and_the_mount(start):
     lab = alive({100: vm(iso="local:iso/data.iso", mounted=["ide2"], agent=1, replicate=[])}, nodes=["pve1"])
     root = start(lab).roots["pve1"]
     host = ScriptHost("pve1", lambda script: Output(0, root.sh(script)))
-    (output,) = host.run(_monitor_command(Guest(100, "qemu", "pve1")))
+    (output,) = host.run(monitor_command(Guest(100, "qemu", "pve1")))
     assert parse_tray_locks(json.loads(output.text)) == {"ide2": True}
-    (output,) = host.run(_mounts_command(Guest(100, "qemu", "pve1")))
+    (output,) = host.run(mounts_command(Guest(100, "qemu", "pve1")))
     assert parse_disc_mounted(json.loads(output.text)) is True
 
 
@@ -106,7 +106,7 @@ def test_the_file_shows_which_storages_are_still_defined(start):
     root = start(alive({100: vm(replicate=[])}, nodes=["pve1"])).roots["pve1"]
     host = ScriptHost("pve1", lambda script: Output(0, root.sh(script)))
     host.prove = lambda _session, _node: "pve1"
-    assert [_is_defined(None, host, "pve1", name) for name in ("tank", "gone")] == [True, False]
+    assert [is_defined(None, host, "pve1", name) for name in ("tank", "gone")] == [True, False]
 
 
 def test_a_repair_sets_one_volume_aside_and_deletes_another(start):
@@ -135,6 +135,6 @@ def test_the_shell_shows_reservations_and_huge_pages(start):
     sh(lab, "pve1", "zfs set refreservation=1G tank/vm-100-disk-0")
     root = start(lab).roots["pve1"]
     host = ScriptHost("pve1", lambda script: Output(0, root.sh(script)))
-    assert _list_zvols(host, "pve1")["tank/vm-100-disk-0"].reserved == 2**30
+    assert list_zvols(host, "pve1")["tank/vm-100-disk-0"].reserved == 2**30
     sizes = root.sh("ls /sys/kernel/mm/hugepages || true").split()
     assert (2 in read_free_pages(host, "pve1")) == ("hugepages-2048kB" in sizes)
