@@ -125,7 +125,9 @@ def _ways_to_restrict(after: ClusterState, holders: list[str]) -> str:
     rule = next((rule for rule in after.rules_of(guest.sid) if rule.type == NODES and rule.active), None)
     by_hand = f"first restrict it to {nodes} with a strict HA node affinity rule"
     if rule is not None:
-        by_hand = f"first narrow the HA rule {rule.id} to {nodes}, and make it strict"
+        by_hand = f"first narrow the HA rule {rule.id} to {nodes}"
+    if rule is not None and not rule.strict:
+        by_hand += ", and make it strict"
     if not after.replication_jobs or (rule is not None and not rule.is_for_replicas):
         return by_hand
     return f"{by_hand}; or let guest_layout, or a policy with ha: create (replication_ha: create), write that rule"
