@@ -6,10 +6,10 @@ from dataclasses import replace
 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.executor.journal import UnsavedJournal
 from ansible_collections.pve.mobility.plugins.module_utils.execution.executor.state import RunState
-from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.plan import Plan, Step, StepKind
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.move import Mode
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.plan import Move, Plan, Step, StepKind
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.progress import DrainMove
 from tests.unit.checks.made import VM
-from tests.unit.upgrade.made_run import move_of
 
 
 def drain_plan(*moves, node="pve1", **more):
@@ -29,4 +29,5 @@ def state_of(*entries, nodes=("pve1",), **more):
 
 
 def entry_of(guest=VM, stage="waiting", **move):
-    return DrainMove(move_of(guest, **move), stage)
+    planned = Move(guest.vmid + 1000, 1, guest.vmid, guest.name, guest.type, guest.node, "pve2", Mode.ONLINE, **move)
+    return DrainMove(planned, stage)

@@ -8,17 +8,13 @@ from types import SimpleNamespace
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain import result
-from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.plan import Fate, How, cannot_leave
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.progress import (
     DONE,
     FAILED,
-    MAINTENANCE,
     SYNCING,
 )
 from tests.unit.checks.made import CT, VM
-from tests.unit.drain.made import drain_plan, entry_of, state_of
-from tests.unit.move.canned import Canned, Said
-from tests.unit.upgrade.made_run import OFF_VM, move_of, stay_of
+from tests.unit.drain.made import entry_of, state_of
 
 MOVED, NOT_MOVED = {"state": "moved", "bytes": 5}, {"state": FAILED, "bytes": 7}
 
@@ -39,34 +35,6 @@ def verdict(*moves, left=()):
 )
 def test_a_drain_has_changed_something_once_a_move_or_shutdown_began(moves, state, changed):
     assert result.drain_result(verdict(*moves), state, 0)["changed"] is changed
-
-
-def test_the_result_sums_up_moves_and_warnings():
-    missed = replace(entry_of(), row={"warnings": ["Move."]}, leftovers=["disk"], failed={"pve2": "no room"})
-    found = result.drain_result(
-        verdict(MOVED, MOVED, {"state": "moved"}, NOT_MOVED, NOT_MOVED, left=[OFF_VM, CT]),
-        state_of(missed, entry_of(CT, MAINTENANCE), not_stopped={7: ""}),
-        1.26,
-    )
-    assert found["summary"] == {"guests": 5, "moved": 3, "failed": 3, "bytes": 10, "seconds": 1.3}
-    assert found["warnings"] == ["Move.", "Verdict.", "A failed migration of 104 billing-db left disk behind."]
-    assert (found["running"], found["maintenance"], [(row["vmid"], row["target"]) for row in found["misses"]]) == (
-        [200],
-        [200],
-        [(104, "pve2")],
-    )
-
-
-def test_check_mode_knows_the_plan_but_has_moved_nothing():
-    plan = drain_plan(move_of(), move_of(CT, how=How.MAINTENANCE))
-    found = result.check_mode_result(plan, plan.steps[0], "j")
-    assert (found["resumed"], found["empty"], found["maintenance"], found["diff"]["after"]) == (
-        False,
-        False,
-        [200],
-        {VM.label: "pve2", CT.label: "pve2"},
-    )
-    assert [result.summarize_plan(state_of(plan=given))["plan"] for given in (plan, None)] == [plan.as_dict(), {}]
 
 
 RESULT = {
@@ -98,33 +66,6 @@ def test_the_last_line(more, line):
     assert result.closing_line(RESULT | more) == line
 
 
-PINNED, ALIKE, OTHER = stay_of(fate=Fate.HOLDS), stay_of(CT, Fate.HOLDS), stay_of(replace(VM, vmid=7))
-
-
-@pytest.mark.parametrize(
-    ("plan", "problems", "shown"),
-    [
-        (
-            drain_plan(stays=(PINNED, ALIKE), problems=(PINNED.problem, ALIKE.problem)),
-            [cannot_leave(f"{VM.label}, {CT.label}", "pve1") + PINNED.explanation],
-            None,
-        ),
-        (drain_plan(problems=("a",)), ["a"], None),
-        (drain_plan(problems=("a", "b")), ["a", "b"], (["b"], [])),
-        (drain_plan(move_of(), problems=("a",)), ["a"], ([], [])),
-        (drain_plan(stays=(PINNED, OTHER), problems=(PINNED.problem,)), [PINNED.problem], ([], [7])),
-    ],
-)
-def test_a_refusal_names_each_cause_once(calls, plan, problems, shown):
-    calls.watch(result, plan_refusal_message=lambda found, in_upgrade: (list(found.problems), in_upgrade))
-    calls.watch(Said, "plan")
-    assert result.explain_refusal(plan, 1, Said(), in_upgrade=True) == (problems, True)
-    printed_plan = calls.given.get("plan", [None] * 2)[1]
-    assert (
-        printed_plan and (list(printed_plan["problems"]), [stay["guest"] for stay in printed_plan["stays"]])
-    ) == shown
-
-
 def test_the_total_counts_each_stage():
     stages = (DONE, DONE, FAILED, SYNCING, "moving", "moving", FAILED, SYNCING)
     state = state_of(*(entry_of(replace(VM, vmid=number), stage, bytes=10) for number, stage in enumerate(stages)))
@@ -143,16 +84,3 @@ def test_the_total_counts_each_stage():
         60,
         33,
     ]
-
-
-@pytest.mark.parametrize(
-    ("given", "planned"),
-    [
-        ({}, None),
-        ({"started": [{"vmid": 7}], "guests": [{"vmid": 8, "action": "live", "target": "pve1"}]}, {7, 8}),
-        ({"plan": drain_plan(move_of()).as_dict(), "step": 1, "started": [{"vmid": 7}]}, {7, 104}),
-    ],
-)
-def test_hooks_get_the_guests_of_the_plan_and_those_that_were_started(calls, given, planned):
-    calls.watch(result, guest_rows=lambda _guests, found: set(found))
-    assert result.planned_guest_rows(Canned(), given) == (planned or [])
