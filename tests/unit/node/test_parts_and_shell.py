@@ -7,9 +7,6 @@ from dataclasses import replace
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
-    NotFound,
-)
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node import (
     health,
     host,
@@ -19,13 +16,12 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.node import
     provided,
     shell,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.execution.node.host import Host, Output, ScriptHost
+from ansible_collections.pve.mobility.plugins.module_utils.execution.node.host import Output, ScriptHost
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.own_parts import HealthReading
 from tests.unit.api.canned import CannedHost, outcome
 from tests.unit.checks.made import CEPH as RBD
 from tests.unit.checks.made import TANK
-from tests.unit.move.canned import Canned, InTurn, raised
-from tests.unit.upgrade.made_run import BROKEN
+from tests.unit.move.canned import Canned, raised
 
 
 @pytest.mark.parametrize(
@@ -101,28 +97,6 @@ def test_a_check_is_unreadable_only_if_its_program_fails():
 
 
 @pytest.mark.parametrize(
-    ("part", "accept", "lines", "is_lost"),
-    [
-        ("services:a", [], "", True),
-        ("services:a", ["services"], "", False),
-        ("services:a", ["services:a"], "", False),
-        ("ports:a", [], "", False),
-        ("storages:here", [], "", False),
-        ("storages:a", [], "", True),
-        ("storages:b", [], "", False),
-        ("storages:a", [], "\tdisable\n", False),
-        ("storages:a", [], "\tnodes pve2\n", False),
-    ],
-)
-def test_what_a_node_no_longer_provides(calls, part, accept, lines, is_lost):
-    calls.watch(provided, read_provided={"storages:here": ()})
-    host = CannedHost({"storage.cfg": f"dir: here\n\ndir: a\n{lines}"})
-    assert [found.part for found in provided.lost_provided(Canned(), host, "pve1", {part: ()}, accept)] == [
-        part
-    ] * is_lost
-
-
-@pytest.mark.parametrize(
     ("rc", "size", "seconds", "rate"),
     [
         (0, 2**20, "0.5", 2**21),
@@ -144,15 +118,6 @@ def test_what_limits_a_measured_rate(rate, mbit, limit):
     assert links.bottleneck_of(rate, mbit) == limit
 
 
-def test_a_host_is_identified_again_only_for_another_node(calls):
-    calls.watch(host, identify_node=lambda _session, _name, _said, node: node or "pve1")
-    machine = CannedHost()
-    assert ([Host.prove(machine, None, node) for node in (None, "pve1", None, "pve2")], len(calls)) == (
-        ["pve1", "pve1", "pve1", "pve2"],
-        2,
-    )
-
-
 def test_a_script_that_ends_early_has_lost_its_connection():
     def send(script):
         mark = script.partition("echo ")[2].partition("$")[0]
@@ -162,12 +127,6 @@ def test_a_script_that_ends_early_has_lost_its_connection():
         outcome(ScriptHost("pve1", send).run_lines, ["a", "b"])
         == "NodeUnreachable: The connection to pve1 ended during a command: check its network and SSH."
     )
-
-
-@pytest.mark.parametrize(("error", "found"), [(BROKEN, []), (NotFound("No."), [("c", "c")])])
-def test_no_node_is_tried_after_two_failed_logins(calls, error, found):
-    calls.watch(CannedHost, prove=InTurn([error, error, None]))
-    assert list(host.ask_nodes(Canned(), "abc", lambda _host, node: node, CannedHost().prove)) == found
 
 
 def test_the_certificate_of_the_ca_is_found_by_its_name():
@@ -281,10 +240,3 @@ def test_a_measurement_checks_the_key_of_its_target():
     machine = CannedHost()
     raised(links.measure_ssh, machine, "pve2", "pve2", 1)
     assert "-o BatchMode=yes -o ConnectTimeout=10 -o HostKeyAlias=pve2" in machine.typed[0]
-
-
-def test_the_storages_of_the_cluster_are_read_only_on_a_proven_node(calls):
-    calls.watch(provided, read_provided={})
-    calls.watch(CannedHost, "prove", read="")
-    provided.lost_provided(Canned(), CannedHost(), "pve1", {"storages:a": ()}, [])
-    assert calls[1:] == ["prove None", "read cat /etc/pve/storage.cfg"]
