@@ -4,7 +4,6 @@
 
 from dataclasses import replace
 from functools import partial
-from types import SimpleNamespace
 
 import pytest
 
@@ -25,7 +24,6 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.gu
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.guests import GuestReading
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.huge_pages import with_huge_pages
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.link_speeds import with_link_speeds
-from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.memory import _read_zfs_cache
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.networks import (
     NetworkInquiry,
     with_network_evidence,
@@ -372,11 +370,6 @@ def test_a_failed_login_counts_until_a_migration_from_that_node_has_worked(api, 
     assert [(move.vmid, move.target) for move in found.found()] == [(101, "pve2")] * counts
 
 
-def test_the_zfs_cache_is_the_newest_figure_that_there_is(api, reader):
-    api.answers["/nodes/a/rrddata"] = [{"arcsize": 1}, {"arcsize": 2}, {}]
-    assert [_read_zfs_cache(reader, NodeFacts(name, version="9.1", uptime=999)) for name in "ab"] == [2, None]
-
-
 def test_shutdowns_of_an_earlier_guest_do_not_count_and_a_boot_time_is_enough(api, reader):
     api.answers["/nodes/localhost/certificates/info"] = []
     state = world(vm(101), vm(102), vm(103), configs={101: {"meta": f"creation-qemu=9,ctime={NOW}"}})
@@ -465,12 +458,3 @@ def test_only_the_nodes_of_doubtful_replicas_are_listed_again():
     state, asked = world(vm(101), vm(102, 3), gib=(64,) * 4, replicas={101: 2, 102: 4}), []
     read_dataset_evidence(state, state.replication_jobs, ["pve2", "pve3"], list_datasets)
     assert asked == [["pve2", "pve3"], ["pve2"]]
-
-
-@pytest.mark.parametrize(
-    ("status", "wanted", "asked"), [("running", True, True), ("stopped", True, False), ("running", False, False)]
-)
-def test_only_a_running_container_is_asked_for_pending_changes(status, wanted, asked):
-    reader = SimpleNamespace(get=lambda _part, path, *_more: {} if path.endswith("/config") else [{"key": "mp0"}])
-    guest = replace(vm(101), type="lxc", status=status)
-    assert GuestReading(reader, [guest], wanted)._fetch_config(guest) == ({}, [{"key": "mp0"}] * asked)

@@ -9,7 +9,7 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import HOW_TO_GRANT, Invalid, NotFound
 from ansible_collections.pve.mobility.plugins.module_utils.checks.storage_loss import StorageUsers
-from ansible_collections.pve.mobility.plugins.module_utils.execution import common_options, controller
+from ansible_collections.pve.mobility.plugins.module_utils.execution import common_options
 from ansible_collections.pve.mobility.plugins.module_utils.execution import rights as access
 from ansible_collections.pve.mobility.plugins.module_utils.execution.controller import is_controller
 from ansible_collections.pve.mobility.plugins.module_utils.execution.current_names import with_current_names
@@ -35,7 +35,6 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.volume_gate
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.options import LimitRights
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Resources
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.unknown import GIVE_PRIVILEGES, Unknown
-from ansible_collections.pve.mobility.plugins.module_utils.model.guests.guest_config import parse_guest_config
 from ansible_collections.pve.mobility.plugins.module_utils.model.guests.identity import Identity
 from ansible_collections.pve.mobility.plugins.module_utils.model.records.record import RecordedGuest, WorkRecord
 from ansible_collections.pve.mobility.plugins.module_utils.model.zfs.zfs_facts import parse_zfs_facts
@@ -261,13 +260,6 @@ def test_a_guest_that_cannot_be_read_has_no_unused_disks_to_remove():
     session = Canned()
     with reading(session):
         assert judge_unused_disks(session, VM, ["tank:vm-104-disk-0"]) == {}
-
-
-@pytest.mark.parametrize(("mac", "same"), [("BC:24:11:00:00:02", True), ("BC:24:11:00:00:03", False)])
-def test_the_controller_is_recognized_by_any_of_its_cards(monkeypatch, mac, same):
-    monkeypatch.setattr(controller, "_own_mac_addresses", lambda: {mac.lower()})
-    nics = parse_guest_config(104, "qemu", "pve1", {f"net{n}": f"virtio=BC:24:11:00:00:0{n}" for n in (1, 2)}).nics
-    assert is_controller("", nics) == same
 
 
 @pytest.mark.parametrize(("name", "fits"), [("prod", True), ("other", False)])

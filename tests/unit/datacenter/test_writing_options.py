@@ -6,8 +6,6 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import MaybeSent
 from ansible_collections.pve.mobility.plugins.module_utils.execution.datacenter import cluster_options, network_info
-from ansible_collections.pve.mobility.plugins.module_utils.execution.datacenter.network_info import _summarize_rates
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.history import ObservedMove
 from tests.unit.api.canned import CannedSession, InTurn, outcome
 from tests.unit.placement.small import names
 
@@ -117,16 +115,3 @@ def test_without_a_network_no_node_is_asked():
     result = network_info.run(session, [], 0)
     assert (result["networks"], result["link_mbit"], result["unread"]) == ([], None, [])
     assert session.asked == ["/version", "/cluster/options", "/access/permissions"]
-
-
-def test_a_move_without_a_target_belongs_to_no_pair():
-    moves = [
-        ObservedMove("u", 1, "qemu", "a", target, 0, 9, rate=rate)
-        for target, rate in (("b", 2), (None, 4), ("b", None))
-    ]
-    assert _summarize_rates(moves) == {
-        "moves": 3,
-        "rate_bytes_s": 3,
-        "downtime_ms": None,
-        "pairs": [{"source": "a", "target": "b", "moves": 1, "rate_bytes_s": 2}],
-    }

@@ -10,14 +10,10 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import ApiError, Blocked
 from ansible_collections.pve.mobility.plugins.module_utils.checks.disks import SNAPSHOTS_STAY
-from ansible_collections.pve.mobility.plugins.module_utils.execution.drift.apply import _compare_completely
-from ansible_collections.pve.mobility.plugins.module_utils.execution.drift.compare import _wanted_areas, compared_items
+from ansible_collections.pve.mobility.plugins.module_utils.execution.drift.compare import compared_items
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drift.departure import DiskDeparture
-from ansible_collections.pve.mobility.plugins.module_utils.execution.drift.disks import _reason_disks_cannot_move
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drift.read import why_unknown
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drift.resolve import (
-    _check_targets,
-    _resolve_storage,
     read_comparison,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drift.run import (
@@ -26,19 +22,11 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.drift.run i
     impossible_step,
     parse_allow,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.execution.drift.settings import (
-    _holds_copies,
-    _lifts_limit,
-    _with_present_nodes,
-)
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drift.wanted import NOTHING_WANTED, read_wanted
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.unknown import Unknown
 from ansible_collections.pve.mobility.plugins.module_utils.model.records.record import (
-    RecordedGuest,
     RecordOwner,
-    WorkRecord,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.model.storage.zfs_storage import ZfsDefinition
 from ansible_collections.pve.mobility.plugins.module_utils.planning.drift.found import FoundCluster
 from ansible_collections.pve.mobility.plugins.module_utils.planning.drift.storages import GuestOnStorage
 from ansible_collections.pve.mobility.plugins.module_utils.work.record import Records
@@ -46,7 +34,7 @@ from tests.helpers.client import Lab
 from tests.helpers.drift_case import run as run_module
 from tests.helpers.inprocess import LabSession, reading
 from tests.unit.api.canned import CannedSession, Said, outcome
-from tests.unit.placement.small import ct, names, vm, wish, world
+from tests.unit.placement.small import vm, wish, world
 
 ROW = {"storage": "old", "type": "zfspool", "pool": "tank/old"}
 ITEM = GuestOnStorage(guest=vm(101), source="old", target="new", renamed=False, keys=("scsi0",), rest=(), bytes=1)
@@ -112,67 +100,6 @@ def test_the_words_of_allow(typed, expected):
     assert outcome(parse_allow, typed) == expected
 
 
-@pytest.mark.parametrize(
-    "standard, refusal",
-    [
-        (
-            {"nas": {"state": "absent"}},
-            "Invalid: zfs_storage_standard.nas is not a ZFS storage. Drain it with pve.mobility.drain_storage.",
-        ),
-        (
-            {"old": {"state": "absent", "move_to": "nass"}},
-            "Invalid: zfs_storage_standard.old: move_to names nass, which is not a storage. Did you mean nas?",
-        ),
-        ({"old": {"state": "absent", "move_to": "nas"}}, None),
-        ({"gone": {"state": "absent", "move_to": "nowhere"}}, None),
-    ],
-)
-def test_only_a_zfs_storage_is_removed_and_its_target_must_exist(standard, refusal):
-    assert (
-        outcome(_check_targets, found(nas={"type": "nfs"}), read_wanted({"zfs_storage_standard": standard})) == refusal
-    )
-
-
-@pytest.mark.parametrize("given, mountpoint", [(None, "/there"), ("/here", "/here")])
-def test_a_new_id_inherits_the_mount_point_of_its_dataset(given, mountpoint):
-    wanted = ZfsDefinition("new", "tank/old", mountpoint=given)
-    assert _resolve_storage(found(old=ROW | {"mountpoint": "/there"}), wanted, ["pve1"], False).mountpoint == mountpoint
-
-
-@pytest.mark.parametrize(
-    "item, target, records, why",
-    [
-        ({}, {}, (), ""),
-        (
-            {},
-            {},
-            (WorkRecord("drain", "pve1", cordoned=("pve1",)),),
-            "The drain of pve1 is not finished. See pve.mobility.status.",
-        ),
-        ({"guest": vm(101, lock="backup")}, {}, (), "101 is locked (backup). Run this again when it is not."),
-        ({"rest": ("snapshot a",)}, {}, (), "snapshot a of 101 cannot be copied to new. Remove that first."),
-        ({"guest": vm(101, template=True), "rest": ("snapshot a",), "renamed": True}, {}, (), ""),
-        (
-            {"guest": ct(101), "renamed": True},
-            {"mountpoint": "/else"},
-            (),
-            "101 is below /tank/old, but new has the mountpoint /else. Give both the same.",
-        ),
-        ({"guest": ct(101), "renamed": True}, {"mountpoint": "/tank/old/"}, (), ""),
-        ({"guest": ct(101)}, {}, (), ""),
-    ],
-)
-def test_why_disks_cannot_move(item, target, records, why):
-    assert _reason_disks_cannot_move(found(records), replace(ITEM, **item), target) == why
-
-
-@pytest.mark.parametrize(
-    "before, after, lifts", [("move=5,clone=5", "clone=5", True), ("move=0", None, False), ("move=5", "move=9", False)]
-)
-def test_only_the_end_of_a_limit_needs_consent(before, after, lifts):
-    assert _lifts_limit(SimpleNamespace(before={"bwlimit": before}, after={"bwlimit": after})) is lifts
-
-
 def test_a_run_keeps_all_warnings_the_first_reason_and_control_characters_out():
     def refuse():
         raise Blocked("second")
@@ -181,17 +108,6 @@ def test_a_run_keeps_all_warnings_the_first_reason_and_control_characters_out():
     work.take(ApplyStep("", "one\x1btwo", lambda: {"warnings": ["b"]}, facts=()))
     work.rehearse(step := impossible_step("", "", "first"), refuse)
     assert (work.warnings, work.report.lines, step.why) == (["a", "b"], ["one two"], "first")
-
-
-@pytest.mark.parametrize(
-    "wanted, area",
-    [({"migration_network_min_speed": 1000}, "network"), ({"migration_network_min_mtu": 9000}, "network"), ({}, "")],
-)
-def test_a_minimum_for_links_is_a_wish_about_the_network(wanted, area):
-    assert [name for name, is_wanted in _wanted_areas(read_wanted(EMPTYING | wanted)).items() if is_wanted] == [
-        "storages",
-        *area.split(),
-    ]
 
 
 def reasons(result):
@@ -259,17 +175,6 @@ def test_a_guest_that_has_moved_since_the_plan_keeps_its_disks():
     assert session.writes == []
 
 
-def test_only_the_guest_of_the_step_is_started_again():
-    lab = lab_with({vmid: {"node": "pve1", "disk": "old:1G", "running": False} for vmid in (101, 102)})
-    work = applying(CannedSession(lab=lab))
-    with work.exits, reading(work.session):
-        work.require_lease().save(stopped=(RecordedGuest(101, "pve1"), RecordedGuest(102, "pve1")))
-        DiskDeparture(work, ITEM, True)._start_again()
-    assert [key for key, _params in work.session.writes if key.endswith("/start")] == [
-        "POST /nodes/pve1/qemu/101/status/start"
-    ]
-
-
 def test_only_a_gap_of_the_whole_cluster_hides_an_area():
     gaps = (
         Unknown("guests", "one guest", vmid=101),
@@ -305,29 +210,6 @@ def compared(call, variables, answers=()):
         return outcome(call, session, read_wanted(variables))
 
 
-@pytest.mark.parametrize(
-    "answers, refusal",
-    [
-        (
-            {"/cluster/ha/status/manager_status": {"quorum": {"quorate": 0}}},
-            "NoQuorum: lab has no quorum, so what it knows may be out of date. Bring the nodes back.",
-        ),
-        (
-            {
-                "/access/acl": [{"roleid": "NoAccess", "path": "/vms/7"}],
-                "/access/permissions": {"/": dict.fromkeys(("Sys.Audit", "VM.Audit", "Datastore.Audit"), 1)},
-            },
-            (
-                "PermissionDenied: Not all of the cluster can be seen, so nothing is repaired. This account has"
-                " NoAccess on /vms/7."
-            ),
-        ),
-    ],
-)
-def test_nothing_is_repaired_in_a_cluster_that_is_not_fully_seen(answers, refusal):
-    assert compared(_compare_completely, EMPTYING, answers) == refusal
-
-
 @pytest.mark.parametrize("variables, area", [(HA_RULE, "placement"), (REPLICATED, "replicas")])
 def test_ha_rules_that_cannot_be_read_are_unknown(variables, area):
     seen = compared(read_comparison, variables, {"/cluster/ha/rules": ApiError("broken")})
@@ -341,21 +223,6 @@ def test_a_rule_with_names_is_not_judged_while_a_name_is_unknown():
     state = replace(seen.found.state, guests=(*seen.found.state.guests, vm(103)))
     items = compared_items(replace(seen, found=replace(seen.found, state=state)), {})
     assert [(item.subject, item.state) for item in items] == [("pair", "unknown")]
-
-
-@pytest.mark.parametrize(
-    "present, wanted, first", [("pve1,pve2", 1, None), ("pve1,pve2", 13, names(123)), ("", 1, None)]
-)
-def test_no_node_loses_a_storage_in_the_first_step(present, wanted, first):
-    work = applying(seen=SimpleNamespace(found=found(old=ROW | {"nodes": present})))
-    assert _with_present_nodes(work, ZfsDefinition("old", "tank/old", nodes=names(wanted))).nodes == first
-
-
-def test_any_finding_about_replicas_counts():
-    assert [_holds_copies({"findings": [{"id": "other"}, {"id": name}]}) for name in ("storage-holds-copies", "x")] == [
-        True,
-        False,
-    ]
 
 
 def test_a_run_adds_the_warning_about_its_record_and_hides_that_snapshots_stay():

@@ -9,7 +9,6 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked, Conflict, Invalid
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drift import (
-    apply,
     consent,
     departure,
     disks,
@@ -115,27 +114,6 @@ def test_the_reviewed_plan_or_nothing(removed, cluster, reviewed, refused):
 )
 def test_empty_rules_remove_no_replica(jobs, exact, blank, refused):
     assert refuses(Invalid, consent.refuse_empty_rules, seen(jobs, exact=exact, blank={blank})) is refused
-
-
-@pytest.mark.parametrize(
-    ("reviewed", "needs", "answered", "asked", "refused"),
-    [
-        (None, "stops", True, 1, True),
-        (None, "stops", False, 1, False),
-        ("B1 ", "stops", True, 0, False),
-        ("a0", "moves", True, 0, True),
-        (None, "moves", True, 0, False),
-    ],
-)
-def test_a_yes_is_for_the_plan_that_was_shown(reviewed, needs, answered, asked, refused, monkeypatch):
-    monkeypatch.setattr(apply, "_compare_completely", lambda *_given: seen())
-    monkeypatch.setattr(apply, "_plan_steps", lambda *_given: ([step()], "c2"))
-    work, confirm = (
-        Fake(options={"plan": reviewed, "allow": []}, seen=seen(), session=None),
-        Mock(return_value=answered),
-    )
-    assert refuses(Blocked, apply._confirm_steps, work, [step(needs=[needs])], "b1", confirm) is refused
-    assert confirm.call_count == asked
 
 
 @pytest.mark.parametrize("since", ["nothing", "used", "unread", "hidden", "gone"])

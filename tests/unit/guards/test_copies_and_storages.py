@@ -10,7 +10,6 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
     Conflict,
     Invalid,
-    MobilityError,
     NodeUnreachable,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.api.task_list import TaskList
@@ -19,13 +18,10 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.offsite imp
 from ansible_collections.pve.mobility.plugins.module_utils.execution.replication import decide
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import prepare, shutdown, zfs_storage
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.work import DiskWork
-from ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade import lock_pool
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
 from ansible_collections.pve.mobility.plugins.module_utils.planning.offsite import jobs
 from ansible_collections.pve.mobility.plugins.module_utils.planning.replication.replica_set import GuestPlan
 from ansible_collections.pve.mobility.plugins.module_utils.planning.storage.zfs_storage import StorageOnNode
-
-from . import FAILS, OK
 
 TO_2, TO_3 = SimpleNamespace(target="pve2"), SimpleNamespace(target="pve3")
 OURS = "rep_offsite_2026-01-01_02:00:00"
@@ -141,18 +137,6 @@ def test_no_more_guests_are_shut_down_than_max_down_allows():
     policy = SimpleNamespace(max_down={"dns": 1}, failing=frozenset())
     work = SimpleNamespace(view=SimpleNamespace(policy=policy, guests=lambda: guests))
     assert [any(Shutdowns.budget_excess(work, guests[:number])) for number in (1, 2)] == [False, True]
-
-
-@pytest.mark.parametrize(("comment", "removed"), [("Upgrade 1 is in progress", True), ("mine", False), (None, False)])
-def test_only_the_pool_of_an_upgrade_is_removed(comment, removed, monkeypatch):
-    write = Mock(side_effect=[OK, FAILS])
-    monkeypatch.setattr(lock_pool, "comment_of_lock", lambda _task: comment)
-    monkeypatch.setattr(lock_pool, "_run_pool_command", write)
-    lock_pool.unlock(Mock())
-    assert write.called == removed
-    if removed:
-        with pytest.raises(MobilityError, match="cannot be removed"):
-            lock_pool.unlock(Mock())
 
 
 @pytest.mark.parametrize(("cleanup", "missing"), [("full", "pve2"), ("keep", None)])

@@ -138,11 +138,6 @@ def test_space_is_only_needed_for_what_is_sent_in_full_and_is_then_taken():
     assert old.room.lacking([(NAME, 100)])
 
 
-def test_a_disk_that_is_not_replicated_needs_no_space(monkeypatch):
-    monkeypatch.setattr(old_disks, "_replicable", lambda *_given: [])
-    assert make_way(node("pve1", NEWER, available=0)) == ["rename"]
-
-
 def test_the_reservation_of_a_kept_disk_is_ended():
     assert make_way(node("pve1", Dataset(KEPT, reservation=10))) == ["set"]
 

@@ -7,7 +7,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked, Conflict, Lost, NoQuorum
+from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked, Conflict, NoQuorum
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.host import Output
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.life import sign_of_life
 from ansible_collections.pve.mobility.plugins.module_utils.execution.offsite.restore_guest import Target
@@ -188,18 +188,3 @@ def test_a_receiver_is_spared_while_any_other_node_may_feed_it(guest, offline, s
 def test_only_an_older_sender_of_the_same_disk_feeds(disk, age, fed):
     text = f"1 0 99 init\n7 1 {age} zfs send -Rpv -- tank/{disk}@__replicate_100-0_1__\n"
     assert has_sender(StreamReceiver(disk=DISK, age_s=50), text) == fed
-
-
-@pytest.mark.parametrize(("pid", "ends", "killed"), [(7, True, True), (8, True, False), (7, False, True)])
-def test_only_the_process_that_was_judged_is_killed_and_has_to_end(pid, ends, killed):
-    found, text = watching(), f"{pid} 1 50 zfs recv -F -- tank/{DISK}\n"
-    found._run.wait = lambda done, *_limits: done()
-    found._processes = Mock(side_effect=[text, "" if ends else text])
-    waiting = [StreamReceiver(disk=DISK, pids=(7,))]
-    if ends:
-        assert len(found._kill_on("pve2", waiting)) == killed
-    else:
-        with pytest.raises(Lost, match="does not end"):
-            found._kill_on("pve2", waiting)
-    assert [call.args for call in found._run.shell.run.call_args_list] == [("pve2", ("kill", "-KILL", "7"))] * killed
-    assert found._run.result.changed == killed

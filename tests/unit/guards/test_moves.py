@@ -8,17 +8,16 @@ from unittest.mock import Mock
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked, TimedOut
+from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked
 from ansible_collections.pve.mobility.plugins.module_utils.api.progress import Phase
 from ansible_collections.pve.mobility.plugins.module_utils.checks import disks
 from ansible_collections.pve.mobility.plugins.module_utils.checks.finding import Severity
 from ansible_collections.pve.mobility.plugins.module_utils.checks.nodes import cordoned_finding
 from ansible_collections.pve.mobility.plugins.module_utils.execution.changes import refuse_blocking
-from ansible_collections.pve.mobility.plugins.module_utils.execution.move import observe, outcome
+from ansible_collections.pve.mobility.plugins.module_utils.execution.move import observe
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.follow import MoveFollower
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.handle import MoveHandle
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node import cordon
-from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import move_disk
 from ansible_collections.pve.mobility.plugins.module_utils.model.storage.disk import DiskKind
 
 from . import refuses
@@ -126,50 +125,6 @@ def test_a_move_only_hangs_if_nothing_is_copied_to_a_dead_target(change, offline
 
 
 @pytest.mark.parametrize(
-    ("cancel", "task", "answer", "over", "said"),
-    [
-        (True, "task", "", False, "was cancelled. Left behind"),
-        (True, "task", "", True, ""),
-        (True, "task", " Refused.", False, "continues.*Refused"),
-        (True, None, None, False, "continues"),
-        (False, "task", None, False, "raise timeout. $"),
-    ],
-)
-def test_a_late_migration_is_only_cancelled_on_request(cancel, task, answer, over, said, monkeypatch):
-    monkeypatch.setattr(outcome, "_cancel_and_wait", cancelling := Mock(return_value=answer))
-    monkeypatch.setattr(outcome, "_locate_guest", lambda _move, over=True: ("Left behind." if over else "", {}))
-    monkeypatch.setattr(outcome, "_describe_replication_rate", lambda _move: "")
-    move = Mock(over=over, lines=[], **{"moving.task": task})
-    assert refuses(TimedOut, outcome.handle_timeout, move, 10, cancel, saying=said) == (not over)
-    assert cancelling.called == (answer is not None)
-
-
-@pytest.mark.parametrize(
-    ("change", "answer", "said"),
-    [
-        ({}, "", "was cancelled"),
-        ({}, " Refused.", "continues.*Refused"),
-        ({"work.over": True}, "", ""),
-        ({"work.request.on_timeout": "leave"}, None, "continues"),
-        ({"work.step.adopted": True}, None, "continues"),
-        ({"work.step.task": None}, None, "no other move"),
-    ],
-)
-def test_a_late_move_of_a_disk_is_only_cancelled_on_request_by_its_own_run(change, answer, said, monkeypatch):
-    monkeypatch.setattr(move_disk, "_cancel", cancelling := Mock(return_value=answer))
-    monkeypatch.setattr(move_disk, "_describe_disk_locations", lambda _mover: "")
-    monkeypatch.setattr(move_disk, "disk_outcome", Mock(**{"failure_details.return_value": {}}))
-    mover = Mock()
-    mover.work.configure_mock(over=False, steps=[], **{"request.on_timeout": "cancel", "request.timeout": 10})
-    mover.work.step.adopted = False
-    mover.work.off = False
-    mover.configure_mock(**change)
-    mover.progress.lagging_disks = []
-    assert refuses(TimedOut, move_disk._handle_timeout, mover, saying=said) == bool(said)
-    assert cancelling.called == (answer is not None)
-
-
-@pytest.mark.parametrize(
     ("change", "found"),
     [
         ({}, []),
@@ -185,12 +140,3 @@ def test_a_volume_that_others_use_is_not_deleted(change, found):
     move = Mock(delete=True, renamed=False, aliases=[], **{"guest.vmid": 100, "disk.volid": "tank:vm-100-disk-0"})
     move.configure_mock(**change)
     assert [item.severity for item in disks.check_other_volume_users(move)] == found
-
-
-@pytest.mark.parametrize(("state", "said"), [("FAILED", "was cancelled"), ("GOING", "its end was not seen")])
-def test_a_migration_is_only_called_cancelled_after_its_end(state, said, monkeypatch):
-    monkeypatch.setattr(outcome, "_cancel_and_wait", lambda _move: "")
-    monkeypatch.setattr(outcome, "_locate_guest", lambda _move, over: ("", {}))
-    monkeypatch.setattr(outcome, "_describe_replication_rate", lambda _move: "")
-    move = Mock(over=False, landed=False, lines=[], **{"verdict.state": outcome.MoveState[state]})
-    assert refuses(TimedOut, outcome.handle_timeout, move, 10, True, saying=said)

@@ -67,16 +67,6 @@ def test_own_tasks_may_not_take_a_node_beyond_the_goal(change, got, refused):
     assert refuses(TaskFailed, versions.note_installed, run, "pve1", {"pve-manager": got}) is refused
 
 
-@pytest.mark.parametrize(("wanted", "major", "asked"), [(1, False, True), (0, False, False), (1, True, False)])
-def test_fixed_versions_must_still_be_offered(wanted, major, asked):
-    run = upgrade()
-    run.progress.versions_for.return_value = {"pve-manager": "9.2.11"} if wanted else {}
-    run.progress.is_major.return_value = major
-    with mock.patch.object(versions, "_apt"), mock.patch.object(versions.Selection, "read") as read:
-        versions.require_offered(run, ["pve1"])
-    assert read().require_offered.mock_calls == ([mock.call(lists_are_fresh=False)] if asked else [])
-
-
 @pytest.mark.parametrize(
     ("built_for", "accept", "refused"),
     [("7.0.2-1-pve", (), False), ("6.17.4-1-pve", (), True), ("", ("dkms",), False), ("", ("dkms:nvidia",), False)],

@@ -180,17 +180,3 @@ def test_old_volumes_only_go_while_nothing_on_the_target_uses_them(monkeypatch):
     monkeypatch.setattr(repair, "require_replica_unused", Mock(side_effect=Blocked("in use")))
     monkeypatch.setattr(repair.read, "config", Mock(return_value=OWNER))
     assert is_refused(repair.require_as_planned, Mock(), Mock(guest=GUEST))
-
-
-@pytest.mark.parametrize(
-    ("age", "earlier", "reads"), [(9, "unused", 0), (9, "hidden", 0), (9, "in-use", 1), (10, "unused", 1)]
-)
-def test_an_old_reading_allows_nothing_and_only_a_new_one_refuses(age, earlier, reads, monkeypatch):
-    def reading(use):
-        return Mock(found=[] if use == "unused" else [VolumeVerdict(VOLUME, VolumeUse(use))], state=ClusterState())
-
-    read_users = Mock(return_value=reading("unused"))
-    monkeypatch.setattr(volume_gate, "_read_users", read_users)
-    session = Mock(volume_users={"pve1": (100, reading(earlier))}, **{"clock.monotonic.return_value": 100 + age})
-    volume_gate._ask(session, "pve1", lambda users: users.found, 10)
-    assert read_users.call_count == reads

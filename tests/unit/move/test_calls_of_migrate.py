@@ -22,21 +22,13 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.executor.sa
 from ansible_collections.pve.mobility.plugins.module_utils.execution.guest.proofs import Proofs
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import MoveRequest
 from ansible_collections.pve.mobility.plugins.module_utils.model.ha.manager import Service
-from ansible_collections.pve.mobility.plugins.module_utils.model.moves.move import Mode
 from ansible_collections.pve.mobility.plugins.module_utils.model.records.recovery import with_holder
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.options import Options
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Policy
-from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.progress import (
-    AS_PARTNER,
-    FAILED,
-    MOVING,
-    WAITING,
-)
 from ansible_collections.pve.mobility.plugins.module_utils.work.owner import NotOwner
 from tests.helpers.inprocess import reading
 from tests.unit.checks.made import CT, VM, cluster, job, managed, stopped
 from tests.unit.move.canned import MANAGER, Canned, InTurn, Said, manager, raised, refusal, rights
-from tests.unit.move.made_run import executor, first, planned
 
 OTHER = replace(VM, vmid=105, name="other")
 ASK = MoveRequest("104", ("pve2",), preflight="skip")
@@ -180,26 +172,6 @@ def test_preflight_judges_a_guest_under_ha_without_the_storage_map_that_it_refus
 
 
 @pytest.mark.parametrize(
-    ("other", "leader", "waits"),
-    [
-        ({"stage": AS_PARTNER}, MOVING, True),
-        ({"stage": AS_PARTNER}, WAITING, False),
-        ({"stage": FAILED, "started": True}, WAITING, True),
-        ({"stage": FAILED}, WAITING, False),
-    ],
-)
-def test_a_restart_waits_for_a_guest_of_another_node_that_this_run_has_down(other, leader, waits):
-    down = planned(replace(CT, vmid=201), Mode.RESTART, {"source": "pve3", "along": 104}, **other)
-    moves = executor(
-        planned(CT, Mode.RESTART),
-        planned(move={"source": "pve3"}, stage=leader),
-        down,
-        session=Canned(guests=[replace(stopped(CT), vmid=201)]),
-    )
-    assert moves.turns.awaited_by(first(moves)) == (down if waits else None)
-
-
-@pytest.mark.parametrize(
     ("event", "version", "refused"), [("begin", VERSION, False), ("begin", VERSION + 1, True), ("other", VERSION, True)]
 )
 def test_only_a_journal_of_a_known_version_is_read(tmp_path, event, version, refused):
@@ -284,20 +256,3 @@ DEAD = {"state": "failed", "harm": "it crashed", "msg": "It crashed."}
 @pytest.mark.parametrize("accepts", [False, True])
 def test_two_deaths_end_a_switch_unless_they_are_accepted(accepts):
     assert bool(moves_of_ha(DEAD, DEAD, accepts_deaths=accepts).why_to_give_up) != accepts
-
-
-@pytest.mark.parametrize(
-    ("row", "accepts", "failure", "switched"),
-    [
-        ({"state": "moved"}, True, "", None),
-        ({"state": "moved"}, False, "", True),
-        ({"state": "moved"}, True, "Given up.", False),
-        (DEAD, True, "", True),
-    ],
-)
-def test_only_a_guest_that_fails_after_a_good_move_can_be_a_mere_warning(row, accepts, failure, switched):
-    moves, result = moves_of_ha(row), {"changed": True, "node": "pve1", "warnings": []}
-    request = MaintenanceRequest("pve1", True, accepts_failed_guests=accepts)
-    error = raised(maintenance._add_move_outcomes, moves.session, request, result, moves, failure)
-    assert (error and error.details["switched"]) == switched
-    assert "104 billing-db ran before, and is off on pve1." in (error.message if error else result["warnings"][-1])

@@ -23,7 +23,6 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.mo
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.options import Options
 from tests.unit.checks.made import NODES, VM, cluster
 from tests.unit.move.canned import refusal
-from tests.unit.move.made_run import planned
 
 STATE = cluster()
 SEEN = Resources(nodes=STATE.nodes, guests=STATE.guests)
@@ -107,21 +106,6 @@ def judged(state=STATE, around=None, **options):
 
 
 FIRST_IS_OFF = cluster(nodes=(NODES[0], replace(NODES[1], status="offline"), NODES[2]))
-TO_THIRD = planned(move={"target": "pve3"}).move
-
-
-@pytest.mark.parametrize(
-    ("state", "around", "options", "targets"),
-    [
-        (STATE, {}, {}, ["pve2"]),
-        (FIRST_IS_OFF, {}, {}, ["pve2", "pve3"]),
-        (FIRST_IS_OFF, {}, {"preflight": "warn"}, ["pve2"]),
-        (FIRST_IS_OFF, {"planned": TO_THIRD}, {}, ["pve3"]),
-        (FIRST_IS_OFF, {"planned": planned().move}, {}, ["pve2", "pve3"]),
-    ],
-)
-def test_targets_are_judged_until_one_has_no_drawback_or_is_as_planned(state, around, options, targets):
-    assert [facts.target.name for facts, _findings in judged(state, around, **options).judged] == targets
 
 
 @pytest.mark.parametrize(

@@ -35,11 +35,13 @@ class Answers:
     """A session that knows its answers; counts what it is asked, and refuses to write."""
 
     typed_names = new_rows = ()
-    host_of = host_for_estimates = None
+    host_of = host_for_estimates = volume_users = newest = None
+    host = "pve1:8006"
 
     def __init__(self, answers: dict[str, Any]) -> None:
         self.connection = Connection(("pve1:8006",), "root@pam")
         self.answers = answers
+        Answers.newest = self
         self.clock = Clock(1e6)
         self.sent = 0
         self.written = Writes()
@@ -56,7 +58,7 @@ class Answers:
 @pytest.fixture(autouse=True)
 def _one_session(monkeypatch: pytest.MonkeyPatch) -> None:
     """What is read by several threads is asked of the same session."""
-    monkeypatch.setattr(reader.Reader, "_open_session", lambda self, _probe: self._base)
+    monkeypatch.setattr(reader, "Session", lambda _connection: Answers.newest)
 
 
 def guest(vmid: int = 100, node: str = "pve1", **more: Any) -> dict[str, Any]:

@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.connection import Connection
-from ansible_collections.pve.mobility.plugins.module_utils.api.errors import ApiError, TaskFailed
+from ansible_collections.pve.mobility.plugins.module_utils.api.errors import ApiError
 from ansible_collections.pve.mobility.plugins.module_utils.execution.guest.proofs import Proofs
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move import conntrack, repeated
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.budgets import find_exceeded_budget
@@ -24,10 +24,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.moves.shutdown 
 from ansible_collections.pve.mobility.plugins.module_utils.model.records.record import WorkRecord
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.plan import ParallelLimits
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Pinned, Policy
-from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.progress import AS_PARTNER, DONE, FAILED
 from tests.unit.checks.made import CT, NODES, VM, managed, move, stopped
 from tests.unit.move.canned import Canned, raised, refusal
-from tests.unit.move.made_run import planned
 
 RULES = [{"guests": [104, 200], "keep": "together"}]
 ASK = MoveRequest("104", ("pve2",))
@@ -274,35 +272,6 @@ def test_a_safeguard_that_is_dropped_and_given_stays():
 
 DNS, SECOND = (replace(CT, vmid=vmid, tags=("dns",)) for vmid in (200, 201))
 AS_VM = replace(SECOND, type="qemu")
-
-
-@pytest.mark.parametrize(
-    ("second", "entries", "waits"),
-    [
-        (SECOND, [], False),
-        (replace(SECOND, lock="migrate"), [], True),
-        (replace(AS_VM, lock="migrate"), [planned(AS_VM)], False),
-        (replace(AS_VM, lock="migrate"), [planned(AS_VM, Mode.RESTART)], True),
-        (SECOND, [planned(SECOND, asked=True)], True),
-        (SECOND, [planned(SECOND)], False),
-        (SECOND, [planned(SECOND, asked=True, stage=DONE)], False),
-        (SECOND, [planned(SECOND, move={"along": 200}, stage=AS_PARTNER)], True),
-        (SECOND, [planned(SECOND, move={"along": 200}, stage=DONE)], False),
-        (SECOND, [planned(SECOND, move={"along": 104}, stage=AS_PARTNER), planned()], False),
-        (SECOND, [planned(SECOND, move={"along": 104}, stage=AS_PARTNER), planned(asked=True)], True),
-        (SECOND, [planned(SECOND, stage=FAILED, error=TaskFailed("no", proof="53"))], True),
-        (SECOND, [planned(SECOND, stage=FAILED, error=TaskFailed("no"))], False),
-    ],
-)
-def test_members_count_as_down_from_their_request_until_they_serve(second, entries, waits):
-    assert (
-        bool(
-            find_exceeded_budget(
-                [DNS, second], Policy(max_down={"dns": 1}), DNS, proofs=Proofs(), down=(), entries=entries
-            )
-        )
-        == waits
-    )
 
 
 def test_a_live_move_with_a_proof_is_free_while_no_move_has_another_member_down():

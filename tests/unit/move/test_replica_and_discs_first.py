@@ -9,13 +9,10 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.execution.executor.migrate import ChosenGuests, migrate
 from ansible_collections.pve.mobility.plugins.module_utils.execution.guest import discs
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move import sync
-from ansible_collections.pve.mobility.plugins.module_utils.execution.move.follow import MoveFollower
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import MoveRequest
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Policy
-from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.progress import MOVING
 from tests.unit.checks.made import VM, job
-from tests.unit.move.canned import Canned, Said, handle, raised
-from tests.unit.move.made_run import executor, planned
+from tests.unit.move.canned import Canned, Said, raised
 
 ISO = "local:iso/a.iso"
 
@@ -62,10 +59,6 @@ def test_no_disc_to_put_back_needs_no_request():
     assert (discs.put_back(session, VM, {}), session.asked) == ({}, [])
 
 
-def test_a_drive_keeps_its_options_but_nothing_of_a_disc_with_an_equals_sign_in_its_name():
-    assert discs._drive_with("none", "local:iso/a=b.iso,media=cdrom,size=1G") == "none,media=cdrom"
-
-
 @pytest.mark.parametrize(
     ("one", "trim", "wait", "kind"),
     [
@@ -79,13 +72,3 @@ def test_a_trim_needs_a_migration_that_is_followed(one, trim, wait, kind):
     request = MoveRequest("", ("pve2",), trim=trim)
     error = raised(migrate, Canned(), ChosenGuests(["gone"], one), request, Policy(), Said(), check=True, wait=wait)
     assert (error and error.kind) == kind
-
-
-@pytest.mark.parametrize(
-    ("source", "target", "starts"),
-    [("pve1", "pve3", False), ("pve3", "pve2", False), ("pve3", "pve1", True)],
-)
-def test_a_move_that_needs_its_link_waits_for_those_from_its_source_or_to_its_target(source, target, starts):
-    moves = executor(planned(move={"alone": True}), planned(replace(VM, vmid=105), stage=MOVING))
-    follower = MoveFollower(moves.session, handle(source=source, target=target))
-    assert moves.queue._is_link_taken(moves.state.entries[104], "pve2", {105: follower}) is not starts

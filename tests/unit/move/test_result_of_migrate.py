@@ -13,42 +13,12 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
 from ansible_collections.pve.mobility.plugins.module_utils.execution.executor.batch_result import (
     MigrationOutcome,
     combined_result,
-    outcome_of_move,
     outcome_of_unmoved,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.execution.overrun import warn_of_overrun
 from ansible_collections.pve.mobility.plugins.module_utils.model.moves.move import Mode
-from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.progress import (
-    DONE,
-)
 from tests.unit.checks.made import CT, VM
 from tests.unit.move.canned import Canned, Said
-from tests.unit.move.made_run import planned
-
-
-@pytest.mark.parametrize(
-    ("own", "row", "targets", "differs"),
-    [
-        (planned(), {"state": "moved", "mode": "offline", "bytes": 7}, ("pve2", "pve3"), {"bytes": 7}),
-        (planned(), {"state": "moved", "mode": "restart"}, ("pve2", "pve3"), {"mode": "restart"}),
-        (planned(mode=Mode.OFFLINE), {"state": "moved", "mode": "restart"}, ("pve2", "pve3"), {}),
-        (planned(move={"along": 7}), {"state": "moved"}, ("pve2", "pve3"), {}),
-        (planned(), {"state": "there"}, ("pve2", "pve3"), {}),
-        (planned(move={"along": 7}), {"state": "there"}, ("pve3",), {}),
-    ],
-)
-def test_the_result_of_an_arrival(own, row, targets, differs):
-    entry, moved = replace(own, stage=DONE, row=row | {"target": "pve3"}), row["state"] == "moved"
-    found, base = (
-        outcome_of_move(entry, entry.start, ("pve2", "pve3")),
-        outcome_of_unmoved(own.guest, "pve2", own.move.mode).result,
-    )
-    diff = {"before": {"node": "pve1" if moved else "pve3"}, "after": {"node": "pve3"}}
-    assert (
-        found.result
-        == base | {"changed": moved, "moved": moved, "node": "pve3", "target": "pve3", "diff": diff} | differs
-    )
-    assert (found.error, found.start.targets) == (None, targets)
 
 
 def row(name, error=None, **result):

@@ -31,7 +31,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.move.verdic
 from ansible_collections.pve.mobility.plugins.module_utils.model.ha.manager import HaStatus, LrmResult, Service
 from ansible_collections.pve.mobility.plugins.module_utils.work.claims import Claim
 from tests.unit.checks.made import GIB, NOW, VM, stopped
-from tests.unit.move.canned import MANAGER, Canned, handle, manager, task
+from tests.unit.move.canned import Canned, handle, manager, task
 
 UPID = task("qmigrate")["upid"]
 THERE = replace(VM, node="pve2")
@@ -227,34 +227,7 @@ def test_a_vm_that_a_failed_task_has_left_paused_is_resumed(log, status, moving,
     assert (watching.session.writes, watching.remedy) == ([], "Resume it on pve2: qm resume 104." * left)
 
 
-@pytest.mark.parametrize(
-    ("status", "moving", "by_user"),
-    [("OK", {}, True), ("problems", {}, False), ("OK", {"ha": True}, False), ("OK", {"was_running": False}, False)],
-)
-def test_a_stop_on_the_target_is_only_a_users_after_a_good_move_without_ha(status, moving, by_user):
-    found = follower([], status, stopped(THERE), manager(), moving, [task("qmstop", 20, 21, node="pve2")])
-    assert found._read_observation().target == GuestOnNode("pve2", "stopped", by_user=by_user)
-
-
 MOVES, RESTS = Service("vm:104", "migrate", "pve1", "pve2"), Service("vm:104", "started", "pve1")
-
-
-@pytest.mark.parametrize(
-    ("status", "service", "awaits_ha", "looks", "readings"),
-    [
-        (None, MOVES, False, False, 1),
-        (None, RESTS, True, False, 1),
-        ("OK", MOVES, True, False, 1),
-        ("OK", replace(MOVES, node="pve2"), True, False, 1),
-        ("OK", MOVES, False, True, 1),
-        ("problems", MOVES, True, True, 1),
-        ("OK", RESTS, True, False, 2),
-        ("OK", replace(RESTS, node="pve2"), True, True, 1),
-    ],
-)
-def test_under_ha_the_target_is_asked_once_the_end_is_certain(status, service, awaits_ha, looks, readings):
-    found = follower([], status, answers=manager(service), moving={"ha": True}, awaits_ha=awaits_ha)
-    assert (found._read_observation().target is not None, found.session.asked.count(MANAGER)) == (looks, readings)
 
 
 @pytest.mark.parametrize(

@@ -7,13 +7,11 @@ from dataclasses import replace
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.executor import maintenance
-from ansible_collections.pve.mobility.plugins.module_utils.execution.executor.arrivals import Arrivals
 from ansible_collections.pve.mobility.plugins.module_utils.execution.executor.maintenance import MaintenanceRequest
 from ansible_collections.pve.mobility.plugins.module_utils.execution.executor.other_runs import OtherRuns
 from ansible_collections.pve.mobility.plugins.module_utils.model.ha.manager import Service
 from tests.unit.checks.made import VM
 from tests.unit.move.canned import MANAGER, Canned, InTurn, manager, raised, rights, task
-from tests.unit.move.made_run import executor
 
 
 def ha(state="online", mode="active", requested=False, away=False, managed=True, **more):
@@ -149,23 +147,3 @@ ENDED, NEXT = task("qmigrate", 0, 9), task("qmigrate", 9, vmid=105)
 def test_a_run_waits_for_moves_that_were_there_first_and_gives_way_if_more_begin(lists, more, waits, gives_way):
     tasks = gives_way if isinstance(gives_way, tuple) else [gives_way]
     assert looked(*lists, **more) == (waits, gives_way and [row["upid"] for row in tasks])
-
-
-def to(node):
-    return [f"starting migration of VM 104 to node '{node}'"]
-
-
-@pytest.mark.parametrize(
-    ("row", "arrives"),
-    [
-        (task("qmigrate", -900, log=to("pve2")), True),
-        (task("qmigrate", log=to("pve3")), False),
-        (task("qmigrate", 0, 9, log=to("pve2")), False),
-        (task("qmigrate", -199), True),
-        (task("qmigrate", -200), False),
-        (task("qmstart"), False),
-    ],
-)
-def test_a_guest_is_expected_while_its_task_names_the_node_or_may_yet(row, arrives):
-    view = executor(session=Canned(tasks=[task("vzdump", vmid=""), row])).view
-    assert len(Arrivals(view, ("pve2",)).expected()) == arrives

@@ -20,7 +20,6 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.guests.precondi
 from ansible_collections.pve.mobility.plugins.module_utils.model.moves.move import Mode, MoveFacts
 from tests.unit.checks.made import NODES, VM
 from tests.unit.move.canned import Canned, Said, raised, rights
-from tests.unit.move.made_run import planned
 
 MANAGED = replace(VM, hastate="started")
 
@@ -96,20 +95,6 @@ def test_connections_go_along_with_a_live_move_if_a_firewall_may_track_them(move
 def test_each_option_needs_its_own_privileges(options, guest, granted, lacks):
     session = Canned(rights("VM.Audit", "VM.Migrate", *granted))
     assert way.may_lack_rights(session, MoveRequest("104", ("pve2",), **options), guest) is lacks
-
-
-@pytest.mark.parametrize(
-    ("move", "uses"),
-    [
-        ({}, []),
-        ({"storage_map": {"tank": "fast"}}, ["drain.target_storage"]),
-        ({"discs": {"ide2": "local:iso/a.iso"}}, ["drain.eject"]),
-        ({"mode": Mode.RESTART}, ["drain.stop"]),
-        ({"mode": Mode.RESTART, "ha": True}, ["drain.stop_ha"]),
-    ],
-)
-def test_a_planned_move_names_the_privileges_of_its_way(move, uses):
-    assert list(way.uses_of_move(planned(move=move).move)) == uses
 
 
 @pytest.mark.parametrize(

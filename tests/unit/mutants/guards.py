@@ -176,5 +176,7 @@ TESTS = (
     "tests/unit/checks/test_shutdowns.py",
     "tests/unit/replication/test_replica_set.py",
     "tests/unit/api/test_task_list.py",
+    "tests/integration/guards/test_irreversible_steps.py",
+    "tests/integration/guards/test_irreversible_apply_steps.py",
 )
 """A guard deserves a quick test of its own, in which nothing else can make the same objection."""

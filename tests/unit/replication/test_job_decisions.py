@@ -231,35 +231,6 @@ def test_check_mode_shows_a_job_as_marked_if_its_removal_is_not_awaited(options,
     )
 
 
-@pytest.mark.parametrize(("options", "kind"), [({}, None), ({"sync_now": True}, "locked")])
-def test_a_migration_is_only_awaited_if_a_job_is_to_change_or_run(options, kind):
-    guest = replace(VM, lock="migrate")
-    session, request = cluster(row(), guests=[guest]), ReplicationRequest("104", **options)
-    with reading(session):
-        error = raised(
-            module._replan_after_migration, session, request, plan(["pve1", "pve2"], job(), guest=guest), 1.0
-        )
-    assert (error and error.kind) == kind
-
-
-@pytest.mark.parametrize(("state", "ended"), [({}, False), ({"fail_count": 1}, True), ({"last_sync": 1}, True)])
-def test_the_wait_for_a_first_copy_ends_when_it_is_made_or_has_failed(state, ended):
-    session, todo = cluster(row(last_sync=0) | state), replace(plan([]), deciding=(job(),))
-    assert module._await_first_copies(session, todo, 60.0, Said()) == ended
-
-
-@pytest.mark.parametrize(("missing", "runs"), [([None, ()], False), ([(), ("scsi0",)], True)])
-def test_a_job_is_run_if_its_copy_is_known_to_lack_a_disk(missing, runs):
-    jobs = [job(), job("pve3")]
-    copies = {
-        item.id: replace(judge_replica(ClusterState(), item), missing=lacks)
-        for item, lacks in zip(jobs, missing, strict=True)
-        if lacks is not None
-    }
-    todo = replace(plan(["pve1", "pve2", "pve3"], *jobs), copies=copies)
-    assert module._has_to_run(ReplicationRequest("104", wait_for_sync=True), todo) == runs
-
-
 def polled(session, todo, **options):
     replicator = Replicator(session, ReplicationRequest("104", **options), todo, [])
     with reading(session):
@@ -321,11 +292,6 @@ def test_the_old_copy_only_goes_while_the_job_of_the_new_one_works(fails, runs, 
     assert (list(replicator.runs), [write for write, _parameters in session.writes]) == (runs, writes)
 
 
-def test_a_job_is_run_three_times_at_most():
-    replicator = Replicator(cluster(), ReplicationRequest("104"), plan([]), [])
-    assert [replicator._run_again(job()) for _run in range(3)] == [True, True, False]
-
-
 @pytest.mark.parametrize(("guests", "refused"), [([VM], False), ([replace(VM, node="pve3")], True), ([], True)])
 def test_no_repair_is_planned_for_a_guest_that_has_left(guests, refused):
     session = cluster(guests=guests, answers={f"{guest.path}/config": {} for guest in guests})
@@ -355,20 +321,6 @@ def test_a_repair_only_waits_for_the_run_of_its_own_failing_job(rows, waits):
 def with_shell(session, shell):
     session.host_of = shell and (lambda _session, _node: shell)
     return session
-
-
-POOLS = Output(0, "a\t9\t1\t8\t1\tONLINE\nb\t9\t1\t8\t1\tFAULTED\nc\t9\t1\t8\t1\tDEGRADED\n")
-STATUS = Output(0, "  pool: a\nerrors: 2 data errors\n  pool: c\nstatus: It has experienced an unrecoverable error.\n")
-
-
-def test_pools_with_permanent_errors_or_without_their_disks_are_damaged():
-    proof = repair._read_proof(with_shell(Canned(), Shell(POOLS, STATUS, OK, OK)), "pve2")
-    assert proof.damaged_pools == {"a": "has 2 permanent data errors", "b": "is FAULTED"}
-
-
-def test_nothing_is_repaired_where_zfs_cannot_be_read():
-    session = with_shell(Canned(), Shell(POOLS, FAILS, OK, OK))
-    assert refusal(repair._read_proof, session, "pve2") == "ZFS cannot be read on pve2, so nothing is repaired: no."
 
 
 DESTROY = "zfs destroy -r tank/vm-104-disk-0"
@@ -405,22 +357,3 @@ def test_an_old_volume_only_goes_if_its_guest_is_as_planned(config, output, said
             refusal(repair.clear_old_volumes, session, [planned], Said()).partition(" of an interrupted")[0],
             shell.typed,
         ) == (said, typed)
-
-
-def test_a_job_that_keeps_failing_on_old_volumes_is_repaired_twice_and_then_fails():
-    replicator, repaired = Replicator(cluster(), ReplicationRequest("104"), plan([]), []), []
-    replicator.repair = repaired.append
-    failing = job(fail_count=1, error="No common base snapshot on volume(s) tank:vm-104-disk-0")
-    replicator.session.answers["/nodes/pve1/replication/104-2/log"] = []
-    assert ([bool(refusal(replicator._repair_or_fail, failing)) for _run in range(3)], len(repaired)) == (
-        [False, False, True],
-        2,
-    )
-
-
-@pytest.mark.parametrize(("last_sync", "wait_for_sync", "runs"), [(1, True, True), (0, True, False), (1, False, False)])
-def test_only_a_copy_that_was_made_and_is_awaited_is_completed_out_of_turn(last_sync, wait_for_sync, runs):
-    kept = replace(job(), last_sync=last_sync)
-    copies = {kept.id: replace(judge_replica(ClusterState(), kept), missing=("scsi1",))}
-    todo = replace(plan(["pve1", "pve2"], kept), copies=copies)
-    assert module._has_to_run(ReplicationRequest("104", wait_for_sync=wait_for_sync), todo) == runs

@@ -11,8 +11,6 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.read import ANALY
 from ansible_collections.pve.mobility.plugins.module_utils.execution.locate import read_resources
 from ansible_collections.pve.mobility.plugins.module_utils.execution.replication import decide, read
 from ansible_collections.pve.mobility.plugins.module_utils.execution.replication.first_copies import (
-    FirstCopies,
-    _Reading,
     count_first_copies,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.execution.replication.job import run
@@ -194,15 +192,3 @@ def test_check_mode_prints_each_change_and_writes_nothing(options, lines, change
         result = run(session, ReplicationRequest("104", **options), report, check=True)
     assert (result["changed"], [job["id"] for job in result["jobs"]]) == (changed, ["104-2", "104-3"])
     assert ([line[:17] for line in report.lines], session.writes) == (["  104 billing-db "] * lines, [])
-
-
-@pytest.mark.parametrize(
-    ("storage", "vmid", "used"), [("tank", 104, {"scsi0": 7}), ("ceph", 104, {}), ("tank", 106, {})]
-)
-def test_a_guest_is_measured_by_its_volumes_on_local_zfs_and_the_others_stay(storage, vmid, used):
-    volid = f"{storage}:vm-104-disk-0"
-    configs = (*cluster(VM, {"scsi0": volid}).guest_configs, *cluster(replace(VM, vmid=105)).guest_configs)
-    session = Canned(rights("Datastore.Allocate") | {f"/nodes/pve1/storage/{storage}/content/{volid}": {"used": 7}})
-    found = FirstCopies(cluster(guest_configs=configs))
-    assert _Reading(session, found, {}, ())._measure_own(replace(VM, vmid=vmid)) == bool(used)
-    assert sorted((item.vmid, dict(item.used)) for item in found.state.guest_configs) == [(104, used), (105, {})]

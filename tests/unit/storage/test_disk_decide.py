@@ -6,7 +6,6 @@ from __future__ import annotations
 
 from types import SimpleNamespace
 from typing import Any
-from unittest.mock import Mock
 
 import pytest
 
@@ -26,15 +25,11 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
 )
 from ansible_collections.pve.mobility.plugins.module_utils.api.writes import Writes
 from ansible_collections.pve.mobility.plugins.module_utils.execution import volume_gate
-from ansible_collections.pve.mobility.plugins.module_utils.execution.power.span import Span
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import in_progress, orphans
-from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.mover import DiskMover
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.prepare import DiskDecision, decide_disks
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.request import DiskRequest, from_options
-from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.work import DiskStep, DiskWork
-from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.work import DiskWork
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import ClusterState
-from ansible_collections.pve.mobility.plugins.module_utils.model.storage.disk import parse_ct_disk
 
 GIB = 2**30
 UPID = "UPID:pve1:00000BB1:0003C646:6B03ABA2:qmmove:100:root@pam:"
@@ -407,15 +402,3 @@ def test_a_container_whose_volumes_are_all_there_is_started_when_a_run_was_broke
     # Somebody who stops it later means it.
     later = {"/nodes/pve1/tasks": stopped(), "/nodes/pve1/time": {"time": STOPPED_AT}}
     assert decide(cluster(CT, "lxc", **later), "rootfs", storage="nfs", allow_stop=True).work is None
-
-
-def test_a_volume_that_went_elsewhere_while_another_move_was_waited_for_is_left_there(monkeypatch) -> None:
-    ended = {f"/nodes/pve1/tasks/{CT_UPID}/status": {"status": "stopped", "exitstatus": "OK"}}
-    session = cluster({"digest": "d2", "rootfs": "dir:100/vm-100-disk-0.raw,size=4G"}, "lxc", **ended)
-    step = DiskStep(parse_ct_disk("rootfs", "nfs:100/vm-100-disk-0.raw,size=4G"))
-    waiting = DiskWork(Guest(100, "lxc", "pve1", "web"), DiskRequest("100", "ceph", allow_stop=True), [step])
-    waiting.foreign, waiting.restart = CT_UPID, True
-    monkeypatch.setattr(Span, "_come_back", come_back := Mock(return_value=()))
-    with pytest.raises(Conflict):
-        DiskMover(session, waiting).poll()
-    assert (come_back.called, waiting.moves) == (True, []), "the container is started again, and nothing is moved"

@@ -9,8 +9,6 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.api.task_list import TaskList
 from ansible_collections.pve.mobility.plugins.module_utils.execution.locate import read_resources
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.reader import Reader
-from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.inventory import StorageReading
-from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.prepare import _require_safe_shutdown
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.request import DiskRequest
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.shutdown import plan_shutdown
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.shutdown_checks import (
@@ -23,10 +21,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.zfs
     refuse_unknown_nodes,
     storage_on_nodes,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.planning.storage.content import Inventory
 from tests.helpers.inprocess import reading
 from tests.unit.checks.made import CT, VM
-from tests.unit.checks.made import cluster as snapshot
 from tests.unit.move.canned import Canned, refusal, rights
 from tests.unit.storage.made_disks import DISK, cluster, config
 
@@ -77,13 +73,3 @@ def test_the_reserved_share_of_a_pool_comes_from_its_root_dataset(root, reserved
 def test_unknown_nodes_are_named_in_natural_order():
     said = refusal(refuse_unknown_nodes, "nodes", ["pve10", "pve9", "pve1"], read_resources(Canned()))
     assert said == "nodes: the cluster has no node pve9, pve10 (it has pve1, pve2, pve3)."
-
-
-@pytest.mark.parametrize(("digest", "reads"), [("a", False), ("b", True)])
-def test_a_shutdown_is_judged_by_an_earlier_reading_unless_the_guest_has_changed(digest, reads):
-    lines = {"rootfs": "tank:subvol-200-disk-0", "digest": digest}
-    session = cluster(rights("VM.Audit", "Sys.Audit") | {f"{CT.path}/config": lines}, CT)
-    earlier = StorageReading(snapshot(CT, lines | {"digest": "a"}), Inventory("tank", False, {}, {}))
-    with reading(session):
-        _require_safe_shutdown(session, DiskWork(CT, DiskRequest("200", "ceph"), []), config(CT, **lines), earlier)
-    assert (f"{CT.path}/config" in session.asked) == reads

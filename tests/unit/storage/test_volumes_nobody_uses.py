@@ -8,14 +8,10 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.orphans import find_orphans
 from ansible_collections.pve.mobility.plugins.module_utils.execution.volume_gate import (
-    _ask,
-    _node_of_users,
     judge_source,
     judge_unused_disks,
     with_other_volume_users,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.model.storage.storages import SeenVolume
-from ansible_collections.pve.mobility.plugins.module_utils.model.verdicts.unused import VolumeUse, VolumeVerdict
 from tests.helpers.inprocess import reading
 from tests.unit.checks.made import VM
 from tests.unit.checks.made import cluster as snapshot
@@ -85,13 +81,6 @@ def test_neighbours_are_read_if_they_may_use_the_local_volumes_of_a_guest(lines,
     )
 
 
-@pytest.mark.parametrize(
-    ("storages", "node"), [(["tank", "fast"], "pve1"), (["tank", "ceph"], None), (["lvm"], None), (["gone"], None)]
-)
-def test_only_the_guests_of_one_node_can_use_volumes_that_no_other_node_sees(storages, node):
-    assert _node_of_users(cluster(), "pve1", [f"{name}:vm-104-disk-0" for name in storages]) == node
-
-
 def sharing(uses, own=None):
     configs = {f"{VM.path}/config": own or {"scsi0": DISK}, f"{NEAR.path}/config": uses}
     session = cluster(configs | rights("VM.Audit", "Datastore.Audit"))
@@ -114,13 +103,3 @@ def test_only_the_unused_entries_with_the_given_volumes_are_judged():
     session = sharing({}, {"scsi0": DISK, "unused0": "tank:vm-104-disk-1", "unused1": "tank:vm-104-disk-2"})
     with reading(session):
         assert list(judge_unused_disks(session, VM, [DISK, "tank:vm-104-disk-1"])) == ["unused0"]
-
-
-@pytest.mark.parametrize(("uses", "readings"), [([VolumeUse.HIDDEN], 0), ([VolumeUse.HIDDEN, VolumeUse.IN_USE], 1)])
-def test_one_objection_that_may_have_passed_needs_a_new_reading(uses, readings):
-    session, verdicts = sharing({}), [VolumeVerdict(SeenVolume("pve1", DISK), use) for use in uses]
-    with reading(session):
-        judge_source(session, VM, DISK)
-        session.asked.clear()
-        assert _ask(session, "pve1", lambda _users: verdicts) == verdicts
-    assert session.asked.count(f"{NEAR.path}/config") == readings

@@ -2,25 +2,18 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """What ``zfs_storage`` writes and refuses, and what the audit of the standard reads from the nodes."""
 
-from dataclasses import replace
-
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import ApiError, Modified, NotActivated
-from ansible_collections.pve.mobility.plugins.module_utils.execution.locate import read_resources
-from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.reader import Reader
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import zfs_standard, zfs_storage
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.thick_volumes import thick_volume_findings
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.zfs_nodes import NodeZfs, storage_on_nodes
 from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.reservations import ZvolSpace
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.privileges import USES, needs_of
-from ansible_collections.pve.mobility.plugins.module_utils.model.storage.storages import parse_storage
 from ansible_collections.pve.mobility.plugins.module_utils.model.storage.zfs_storage import (
     parse_zfs_definition,
     plan_storage_change,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.planning.storage.zfs_standard import Stray
-from ansible_collections.pve.mobility.plugins.module_utils.planning.storage.zfs_storage import StorageOnNode
 from tests.helpers.inprocess import reading
 from tests.unit.checks.made import GIB, VM
 from tests.unit.move.canned import NODES, Canned, InTurn, raised, refusal, rights, task
@@ -260,34 +253,6 @@ def test_a_dataset_that_only_the_facts_list_is_there(datasets, enabled, expected
 
 
 DISK = "tank:vm-104-disk-0"
-
-
-@pytest.mark.parametrize(
-    ("lines", "guest", "expected"),
-    [
-        (
-            {"scsi0": f"{DISK},size=1G", "scsi1": "ceph:vm-104-disk-0", "scsi2": "/dev/sdb", "vmstate": DISK},
-            VM,
-            [(GIB, "", False)],
-        ),
-        ({"unused0": DISK}, VM, [(7, "", False)]),
-        ({"tpmstate0": DISK}, VM, [(7, "", True)]),
-        ({"ide2": f"{DISK},media=cdrom"}, VM, [(7, "it is a CD image", False)]),
-        ({"scsi0": DISK, "template": 1}, VM, [(7, "its guest is a template", False)]),
-        ({"scsi0": DISK, "parent": "s"}, VM, [(7, "snapshots of its guest need it", False)]),
-        ({"scsi0": DISK}, replace(VM, node="pve2"), []),
-        ({"scsi0": DISK}, replace(VM, vmid=105), []),
-        (ApiError("no"), VM, []),
-    ],
-)
-def test_disks_on_a_stray_storage_are_listed_with_what_holds_them(lines, guest, expected):
-    session = cluster(
-        {CONTENT: [{"volid": DISK, "vmid": 104, "size": 7}], f"{guest.path}/config": lines}, guests=[guest]
-    )
-    stray = Stray(parse_storage(TANK), (StorageOnNode("pve1", True, active=True),))
-    with reading(session), Reader(session) as reader:
-        disks = zfs_standard._read_stray_disks(reader, read_resources(session), [stray], {"pve1": {}})
-    assert [(disk.size, disk.stays.partition(":")[0], disk.only_offline) for disk in disks] == expected
 
 
 def test_recent_migrations_that_changed_the_storage_are_reported():
