@@ -171,6 +171,25 @@ class TestMovedDisk:
         assert lab.cluster.storages.find("fast:vm-100-disk-0", "pve1") is None
         assert succeeds(lab, module, features=["drain_storage"], accept=["disk-replica-lost"], **options)["changed"]
 
+    @pytest.mark.plain_cluster("disks")
+    def test_the_next_run_is_only_green_with_the_replicas(self, module, options):
+        lab = cluster()
+        with failing(lab, {"match": {"path": "schedule_now"}, "effect": {"status": 500, "reason": "no"}}):
+            assert "HA cannot recover 100 db" in fails(lab, module, **options)
+            assert "HA cannot recover 100 db" in fails(lab, module, **options)
+        assert succeeds(lab, module, check=True, **options)["changed"]
+        assert succeeds(lab, module, **options)["changed"]
+        assert all(lab.cluster.storages.find("fast:vm-100-disk-0", node) for node in ("pve2", "pve3"))
+        assert not succeeds(lab, module, **options)["changed"]
+
+    @pytest.mark.plain_cluster("disks", "limits")
+    def test_the_next_run_waits_for_a_slow_copy(self, module, options):
+        lab = cluster(["pve2"])
+        lab.put("/cluster/replication/100-0", {"rate": 1})
+        assert "Run this again to wait" in fails(lab, module, timeout="2m", **options)
+        succeeds(lab, module, **options)
+        assert not lab.get("/nodes/pve1/replication/100-0/status").get("pid")
+
     def test_without_ha_the_jobs_are_asked_for_but_not_awaited(self, module, options):
         lab = cluster(ha=False)
         succeeds(lab, module, **options)
@@ -186,6 +205,25 @@ def test_the_next_run_replicates_what_a_task_in_the_background_has_moved():
     assert succeeds(lab, "move_disk", **options)["changed"]
     assert lab.cluster.storages.find("fast:vm-100-disk-0", "pve2")
     assert not succeeds(lab, "move_disk", **options)["changed"]
+
+
+@pytest.mark.plain_cluster("disks")
+def test_a_second_run_changes_nothing_if_no_job_has_to_copy_the_disk():
+    lab = cluster()
+    options = {"guest": "db", "disk": "all", "storage": "ceph", "delete": True, "features": ["drain_storage"]}
+    assert succeeds(lab, "move_disk", **options)["changed"]
+    assert not succeeds(lab, "move_disk", **options)["changed"]
+
+
+@pytest.mark.plain_cluster("disks")
+def test_a_disk_gets_its_replicas_although_the_next_one_cannot_move():
+    lab = cluster()
+    lab.wait_task(lab.post("/nodes/pve1/qemu/100/config", {"scsi1": "tank:1"}))
+    lab.advance(900)
+    lab.cluster.faults.add({"match": {"path": "move_disk"}, "nth": 2, "effect": {"status": 500, "reason": "no"}})
+    assert "Moved before that: scsi0" in fails(lab, "move_disk", guest="db", disk="all", storage="fast", delete=True)
+    lab.advance(150)
+    assert all(lab.cluster.storages.find("fast:vm-100-disk-0", node) for node in ("pve2", "pve3"))
 
 
 def test_a_token_that_cannot_read_ha_takes_no_failover():

@@ -17,16 +17,24 @@ from ...api.errors import ApiError, PermissionDenied, TaskFailed, TimedOut
 from ...api.session import Session
 from ...api.task_list import DISK_MOVES, guest_history
 from ...checks.disks import REPLICA_LOST
+from ...common.quantity import format_short_list
 from ...model.cluster.resources import Guest
 from ...model.replication.jobs import ReplicationJob
 from ...work.report import Report
 from ..locate import read_resources
-from ..replication.read import check_rights
+from ..replication.read import check_rights, read_verdicts
 from ..replication.runs import AwaitedRun, run_jobs, why_not_repaired
 
 
-def jobs_behind_last_move(session: Session, guest: Guest) -> tuple[ReplicationJob, ...]:
-    """Return the jobs that have not run since the guest's last disk move, as after an interrupted task."""
+def lacks_moved_disks(session: Session, guest: Guest) -> bool:
+    """Return whether a replica may still lack a disk that has moved, as after an interrupted task."""
+    replicas = read_verdicts(session, [job.id for job in _jobs_behind_last_move(session, guest)]).values()
+    # The target already lists a volume that it is still receiving.
+    return any(replica.missing or replica.unsure or replica.job.running for replica in replicas)
+
+
+def _jobs_behind_last_move(session: Session, guest: Guest) -> tuple[ReplicationJob, ...]:
+    """Return the jobs that have not run since the guest's last disk move."""
     jobs = _enabled(read.replication_jobs(session, guest))
     if not jobs:
         return ()
@@ -100,7 +108,13 @@ class NewReplicas:
         if not self.are_awaited:
             return
         deadline = self.session.clock.monotonic() + timeout if timeout else None
-        for id, replica in run_jobs(self.session, list(self._awaited), deadline, report, self._awaited).items():
+        try:
+            replicas = run_jobs(self.session, list(self._awaited), deadline, report, self._awaited)
+        except ApiError as error:
+            labels = format_short_list(list(dict.fromkeys(guest.label for guest in self._guests.values())))
+            error.message += f" HA cannot recover {labels} until the moved disks are replicated. Run this again."
+            raise
+        for id, replica in replicas.items():
             job, guest = replica.job, self._guests[id]
             why = why_not_repaired(replica)
             if not why and job.last_sync > self._awaited[id].after:
