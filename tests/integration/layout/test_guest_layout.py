@@ -4,7 +4,7 @@
 
 import pytest
 
-from tests.helpers.by_token import fails, sh, succeeds
+from tests.helpers.by_token import failing, fails, sh, succeeds
 from tests.helpers.client import Lab
 from tests.helpers.wire import scratch
 from tests.integration.layout.wishes import place_of, rule_nodes
@@ -86,6 +86,42 @@ def test_a_guest_stays_on_ceph_if_its_first_copy_would_be_refused(tank, command,
     before = place_of(lab)
     assert words in fails(lab, "guest_layout", **TO_ZFS)
     assert place_of(lab) == before and rule_nodes(lab) is None
+
+
+def test_snapshots_that_go_along_with_the_guest_hold_no_replica():
+    lab = cluster(REPLICATED, ha=False)
+    lab.wait_task(lab.post("/nodes/pve1/qemu/100/snapshot", {"snapname": "mine"}))
+    lab.advance(900)
+    assert not succeeds(lab, "guest_layout", check=True, guest="db", node="pve3")["warnings"]
+    lab.put("/cluster/replication/100-0", {"disable": 1})
+    succeeds(lab, "guest_layout", guest="db", node="pve3", replicas=["pve1"])
+    assert "@mine" in sh(lab, "pve3", "zfs list -t snapshot") and place_of(lab)[2] == ["pve1"]
+
+
+def restrict(lab, *sids):
+    rule = {"rule": "replicas-pve1-pve2", "type": "node-affinity", "nodes": "pve1,pve2", "strict": 1}
+    lab.post("/cluster/ha/rules", rule | {"resources": ",".join(sids)})
+
+
+def test_a_guest_that_has_left_a_shared_rule_gets_its_own_in_the_next_run():
+    lab = cluster(REPLICATED)
+    lab.wait_task(lab.post("/nodes/pve1/qemu", {"vmid": 101}))
+    lab.post("/cluster/ha/resources", {"sid": "vm:101", "state": "stopped"})
+    restrict(lab, "vm:100", "vm:101")
+    lab.advance(60)
+    with failing(lab, {"match": {"method": "POST", "path": "/ha/rules"}, "effect": {"status": 500, "reason": "no"}}):
+        fails(lab, "guest_layout", guest="db", node="pve3")
+    succeeds(lab, "guest_layout", guest="db", node="pve3")
+    assert place_of(lab)[2] == ["pve2"] and rule_nodes(lab) == {"pve2": 0, "pve3": 0}
+
+
+def test_the_rule_follows_a_guest_that_ha_ignores_for_now():
+    lab = cluster(REPLICATED)
+    restrict(lab, "vm:100")
+    lab.put("/cluster/ha/resources/vm:100", {"state": "ignored"})
+    lab.advance(60)
+    succeeds(lab, "guest_layout", guest="db", replicas=["pve3"])
+    assert rule_nodes(lab) == {"pve1": 0, "pve3": 0}
 
 
 def test_no_guest_changes_during_a_drain():

@@ -313,7 +313,7 @@ def _read_state(session: Session, plan: LayoutPlan) -> ClusterState:
     if any(step.action is Operation.MIGRATE for step in plan.steps):
         state = snapshot_for_moves(session, seen, vmids, nodes, timed=True)
     else:
-        parts = PARTS | {"ha", "replication"} if guest.managed else PARTS | {"replication"}
+        parts = PARTS | {"ha", "replication"} if guest.hastate else PARTS | {"replication"}
         wanted = SnapshotParts(parts, Selector(vmids), nodes=frozenset(nodes), space=True)
         state = collect_snapshot(session, wanted, seen)
     if state.config(guest.vmid) is None:

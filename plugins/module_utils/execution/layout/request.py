@@ -13,7 +13,7 @@ from ...api.errors import Invalid
 from ...checks.failover import FAILOVER_LOST
 from ...checks.judge import disk_kinds, move_kinds
 from ...planning.layout.steps import LayoutStep, Operation
-from ...planning.layout.wish import FOR_MIGRATION, Layout, Wish
+from ...planning.layout.wish import FOR_MIGRATION, FOR_MIGRATION_WITH_RULE, Layout, Wish
 from ...planning.placement.policy import Policy
 from ..common_options import build_request, check_minimum, parse_accept, unique_names
 from ..move import request as move_request
@@ -67,7 +67,7 @@ class LayoutRequest:
             return replace(request, nodes=step.nodes, present=False)
         settings = layout.settings
         if not layout.names_replicas and step.nodes == (layout.node,) and node not in layout.replicas:
-            settings = replace(settings, comment=FOR_MIGRATION)
+            settings = replace(settings, comment=FOR_MIGRATION_WITH_RULE if layout.had_rule else FOR_MIGRATION)
         return replace(
             request,
             nodes=(node, *step.nodes),

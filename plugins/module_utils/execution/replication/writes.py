@@ -11,6 +11,7 @@ from ...api import read
 from ...api.errors import ApiError, Conflict, Locked, MaybeSent, MobilityError, TransientError
 from ...api.session import Session
 from ...common.ignoring import log_ignored
+from ...model.cluster.resources import Guest
 from ...model.records.record import HELD
 from ...model.replication.jobs import ReplicationJob
 from ...model.verdicts.pending_undo import why_setting_is_held
@@ -72,15 +73,18 @@ def require_target_unused(session: Session, change: JobChange, cleanup: str, fre
         require_replica_unused(session, change.job.guest, change.job.target, fresh_s)
 
 
-def judge_deleted_replicas(session: Session, plan: GuestPlan, cleanup: str = "full") -> list[str]:
+def judge_deleted_replicas(
+    session: Session, plan: GuestPlan, cleanup: str = "full", original: Guest | None = None
+) -> list[str]:
     """Pass the gate with the snapshots of the replicas that a plan deletes, and return its warnings.
 
+    :param original: the guest where its volumes are now, if the plan is for the time after a migration.
     :raises Blocked: a replica alone keeps snapshots of other tools.
     """
     warnings = []
     for change in plan.changes:
         if change.after is None and plan.cleanup(change.job, cleanup) == "full" and plan.online(change.job.target):
-            warnings += require_replica_snapshots_unneeded(session, plan.guest, change.job)
+            warnings += require_replica_snapshots_unneeded(session, original or plan.guest, change.job)
     return warnings
 
 

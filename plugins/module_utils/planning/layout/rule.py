@@ -21,6 +21,12 @@ def node_rule_of(state: ClusterState, guest: Guest) -> HaRule | None:
     return next((rule for rule in state.rules_of(guest.sid) if rule.type == NODES and not rule.disabled), None)
 
 
+def our_rule_of(state: ClusterState, guest: Guest) -> HaRule | None:
+    """Return the node affinity rule of a guest if the collection has written it for that guest."""
+    rule = node_rule_of(state, guest)
+    return rule if rule is not None and rule.is_for_replicas and guest.sid in rule.sids else None
+
+
 def plan_rule_change(sid: str, nodes: Sequence[str], rules: Sequence[HaRule], *, as_group: bool) -> HaJudgement:
     """Return the writes that restrict a resource to these nodes; for no nodes, that take it out of its rule.
 

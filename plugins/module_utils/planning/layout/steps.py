@@ -18,7 +18,7 @@ from ...model.guests.guest_config import GuestConfig
 from ...model.state import ClusterState
 from ...model.storage.storage_types import ZFS
 from ...model.storage.storages import Storage
-from .rule import node_rule_of
+from .rule import node_rule_of, our_rule_of
 from .wish import Layout
 
 
@@ -100,11 +100,11 @@ class _Order:
         self.disabled = {job.target for job in jobs if job.disabled or job.removing}
 
     def _note_rule(self, guest: Guest) -> None:
-        rule = node_rule_of(self.state, guest)
-        is_ours = rule is not None and rule.is_for_replicas and guest.sid in rule.sids
-        self.rule = frozenset(rule.nodes) if rule is not None and is_ours else frozenset()
+        rule, ours = node_rule_of(self.state, guest), our_rule_of(self.state, guest)
+        self.rule = frozenset(ours.nodes) if ours is not None else frozenset()
         self.is_rule_strict = rule is not None and rule.strict
-        self.may_write_rule = guest.managed and (is_ours or (rule is None and self.layout.names_replicas))
+        needs_one = guest.managed and (self.layout.names_replicas or self.layout.had_rule)
+        self.may_write_rule = ours is not None or (rule is None and needs_one)
 
     # ------------------------------------------------ what is
 

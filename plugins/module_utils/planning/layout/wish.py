@@ -10,9 +10,12 @@ from ...model.cluster.resources import Guest
 from ...model.replication.jobs import ReplicationJob
 from ...model.state import ClusterState
 from ..replication.replica_set import Settings
+from .rule import our_rule_of
 
 FOR_MIGRATION = "only for a migration by pve.mobility.guest_layout"
 """The comment of a job that the user has not asked for. The run after an interrupted one removes it."""
+FOR_MIGRATION_WITH_RULE = f"{FOR_MIGRATION}, which keeps the HA rule"
+"""The same for a guest that has our rule. A run may end just when the guest has left a rule that it shared."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,12 +36,14 @@ class Layout:
     :ivar storage: the storage of all disks; None if they stay.
     :ivar replicas: the other nodes that keep a copy.
     :ivar names_replicas: whether the user has named them. Otherwise no job is enabled, and no HA rule is created.
+    :ivar had_rule: whether the guest has our HA rule, or had it when an interrupted run began.
     """
 
     node: str
     storage: str | None = None
     replicas: frozenset[str] = frozenset()
     names_replicas: bool = False
+    had_rule: bool = False
     settings: Settings = field(default_factory=Settings)
 
     @property
@@ -53,9 +58,11 @@ def layout_of(wish: Wish, state: ClusterState, guest: Guest) -> Layout:
     settings = Settings(wish.schedule, rate=wish.rate, enabled=None if wish.replicas is None else True)
     if wish.replicas is not None:
         return Layout(node, wish.storage, frozenset(wish.replicas) - {node}, names_replicas=True, settings=settings)
-    own = (job for job in state.jobs_of(guest.vmid) if _is_of_user(job))
-    return Layout(node, wish.storage, frozenset(job.moved(node).target for job in own), settings=settings)
+    jobs = state.jobs_of(guest.vmid)
+    replicas = frozenset(job.moved(node).target for job in jobs if _is_of_user(job))
+    had_rule = our_rule_of(state, guest) is not None or any(job.comment == FOR_MIGRATION_WITH_RULE for job in jobs)
+    return Layout(node, wish.storage, replicas, had_rule=had_rule, settings=settings)
 
 
 def _is_of_user(job: ReplicationJob) -> bool:
-    return job.removing is None and job.comment != FOR_MIGRATION
+    return job.removing is None and job.comment not in (FOR_MIGRATION, FOR_MIGRATION_WITH_RULE)
