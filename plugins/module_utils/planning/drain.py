@@ -171,7 +171,7 @@ def _plan_and_judge(state: ClusterState, node: str, policy: Policy) -> JudgedPla
         bounds=bounds,
         proof=proof,
         limits=policy.limits,
-        rate=rates.rate,
+        rate=rates.slowest_of(timed.moves),
         observed=rates.observed,
         bytes=step.bytes,
         blind_bytes=timed.blind_bytes,

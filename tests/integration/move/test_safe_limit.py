@@ -92,6 +92,13 @@ def test_the_estimate_of_a_single_migration_has_the_limit():
     assert estimated(lab, "migrate", **options) == pytest.approx(timed(lab, "migrate", **options), rel=0.1)
 
 
+@pytest.mark.parametrize(("target", "bytes_a_second"), [("pve2", 312.5e6), ("pve3", 125e6)])
+def test_a_plan_names_the_rate_that_its_times_assume(target, bytes_a_second):
+    with scratch():
+        result = succeeds(one_link_lab((2.5, 2.5, 1), disks(2)), "drain", node="pve1", to=[target], check=True)
+    assert result["plan"]["rate"] == bytes_a_second
+
+
 def test_a_plan_of_version_8_keeps_its_limit():
     lab = one_link_lab(SLOW, disks(8, 8))
     with scratch():
@@ -146,8 +153,16 @@ def test_a_set_timeout_is_obeyed_and_a_later_run_waits(module, options):
     assert lab.cluster.guest(100).node == "pve2"
 
 
-def test_an_unset_timeout_ends_a_copy_that_hangs():
-    lab = in_large_steps(one_link_lab(SLOW, disks(8)))
+def test_an_unset_timeout_does_not_grow_for_the_limit_of_the_datacenter():
+    lab = in_large_steps(one_link_lab(SLOW, disks(50), datacenter={"bwlimit": "migration=10240"}))
+    with scratch():
+        assert "within 3600 s and was cancelled" in fails(lab, "migrate", on_timeout="cancel", **MIGRATE[1])
+    assert lab.cluster.guest(100).node == "pve1"
+
+
+@pytest.mark.parametrize("guest", [*disks(8), {"disk": "nas:200G", "memory": "8G", "memory_used": "8G"}], ids=str)
+def test_an_unset_timeout_ends_a_copy_that_hangs(guest):
+    lab = in_large_steps(one_link_lab(SLOW, [guest]))
     with scratch():
         succeeds(lab, "migrate", wait=False, **MIGRATE[1])
         lab.advance(20)

@@ -23,6 +23,7 @@ _LEAST_RATE = 2**20
 _LIMIT = re.compile(
     r"(?:bandwidth limit of|with bandwidth limit:|migration speed limit:) (\d+(?:\.\d+)?) (bytes|[KMG]iB)"
 )
+_COPIED = re.compile(r"found local (?:disk|volume) '([^']+)'")
 _UNITS = {"bytes": 1, "KiB": 2**10, "MiB": 2**20, "GiB": 2**30}
 
 
@@ -36,13 +37,15 @@ def time_for_adopted(session: Session, moving: MoveHandle, guests: Iterable[Gues
 
     :param guests: those of the cluster. Without HA, we set no limit.
     """
-    if moving.ha or moving.task is None or not any(guest.managed for guest in guests):
+    if not moving.adopted or moving.ha or moving.task is None or not any(guest.managed for guest in guests):
         return 0.0
     with ignoring(MobilityError):
         log = TaskLog(Upid.parse(moving.task))
         log.read_on(session)
-        rate = min((float(amount) * _UNITS[unit] for amount, unit in _LIMIT.findall("\n".join(log.lines))), default=0)
+        text = "\n".join(log.lines)
+        rate = min((float(amount) * _UNITS[unit] for amount, unit in _LIMIT.findall(text)), default=0)
         if rate >= _LEAST_RATE:
-            disks = read.config(session, moving.guest).all_disks
+            copied = set(_COPIED.findall(text))
+            disks = [disk for disk in read.config(session, moving.guest).all_disks if disk.volid in copied]
             return time_for_copy(moving.memory + sum(disk.size or 0 for disk in disks), rate)
     return 0.0

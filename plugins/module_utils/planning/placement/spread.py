@@ -64,7 +64,8 @@ def plan_spread(
     timing = schedule_moves(placed, rates, policy.limits, budgets=budgets, safe_rates=policy.judge.safe_rates)
     log_choices(timing.moves)
     step = Step(1, "", StepKind.HOME, moves=tuple(move.id for move in timing.moves), seconds=timing.end)
-    return Plan("moves", "", steps=(step,), moves=timing.moves, limits=policy.limits, rate=rates.rate)
+    rate = rates.slowest_of(timing.moves)
+    return Plan("moves", "", steps=(step,), moves=timing.moves, limits=policy.limits, rate=rate)
 
 
 def _choose_targets(state: ClusterState, guests: Sequence[Guest], policy: Policy) -> dict[int, PlacedGuest]:

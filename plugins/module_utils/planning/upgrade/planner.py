@@ -324,7 +324,7 @@ def _build_plan(
         bounds=_lower_bounds(state, simulation, safe, policy),
         proof=proof,
         limits=policy.limits,
-        rate=simulation.rates.rate,
+        rate=simulation.rates.slowest_of(simulation.moves),
         observed=simulation.rates.observed,
         bytes=sum(move.bytes for move in simulation.moves),
         blind_bytes=simulation.blind_bytes,
