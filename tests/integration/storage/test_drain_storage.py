@@ -86,6 +86,7 @@ def copied(lab: Lab) -> int:
 
 
 @pytest.mark.many_cases
+@pytest.mark.plain_cluster("disks")
 def test_killed_at_any_request_the_next_run_empties_it() -> None:
     for limit in range(20, 400, 19):
         lab = start()
