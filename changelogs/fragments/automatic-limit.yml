@@ -6,7 +6,8 @@ bugfixes:
     Where a limit may apply, the link speed of every node is read over SSH.
   - >-
     migrate, drain, rolling_upgrade, apply - short copies that together fill corosync's only link for a minute get the automatic
-    ``bwlimit`` too, and take up to 1.6 times as long. Set ``bwlimit``, or ``accept=corosync-flooded`` for no limit.
+    ``bwlimit`` too, and take up to 1.6 times as long. A VM that changes its data nearly as fast as its limit takes longer, or
+    does not converge. Set ``bwlimit``, or ``accept=corosync-flooded`` for no limit.
   - >-
     migrate, drain, rolling_upgrade, apply, remote_migrate - never send or advise a ``bwlimit`` above 2047 MiB/s, and lower a higher one.
     Proxmox VE lets such a limit overflow, so offline copies crawled.

@@ -169,3 +169,9 @@ def test_an_unset_timeout_ends_a_copy_that_hangs(guest):
         lab.cluster.network.hold(lab.cluster.nodes["pve1"].pipes.values(), dead=True)
         assert "did not end within" in fails(lab, "migrate", **MIGRATE[1])
     assert 3600 < lab.now < 4200
+
+
+def test_a_busy_vm_that_shares_the_link_gets_half_of_it():
+    idle = {"disk": "nas:1G", "memory": "4G", "memory_used": "3600M"}
+    lab = one_link_lab(SLOW, [idle | {"dirty_rate": "35M", "working_set": "2G"}, idle, idle, idle])
+    assert min(limits_sent(lab, *DRAIN).values()) >= 41

@@ -19,9 +19,9 @@ from ...checks.corosync_link import SafeRates
 LONG_S = 60.0
 """Seconds of copying from which a move counts. HA fences a node that has lost corosync for about that long."""
 MOST_SHARING = 4
-"""The most copies that share a link. With a smaller part, a busy VM would not converge."""
-_LEAST = 0.25
-"""The smallest part of what a copy would get alone."""
+"""The most copies that share a link."""
+_LEAST = 0.5
+"""The smallest part of what a copy would use alone. With less, a busy VM needs many rounds, or does not converge."""
 _NEARLY_ALL = 0.85
 _IN_TIME = 1.1
 
@@ -77,11 +77,11 @@ def choose_share(demand: Demand, free: float, peers: Sequence[Demand], busy_s: f
     :param peers: the copies that are to start with it.
     :param busy_s: the seconds for which its link has work, this copy included; infinite if nothing holds any of it.
     """
-    least = min(demand.useful, _LEAST * demand.alone)
+    least = _LEAST * demand.useful
     share = min(free, demand.alone)
     if peers:
         by_size = free * demand.kib / (demand.kib + sum(peer.kib for peer in peers))
-        for_peers = sum(min(peer.useful, _LEAST * peer.alone) for peer in peers)
+        for_peers = sum(_LEAST * peer.useful for peer in peers)
         if_peers_are_full = free - sum(peer.useful for peer in peers)
         share = min(share, demand.useful, max(least, if_peers_are_full, min(by_size, free - for_peers)))
     if share < least:
