@@ -6,7 +6,7 @@ breaking_changes:
     guest's strict HA rule first, or use ``guest_layout``, ``ha: create`` or ``replication_ha: create``.
   - >-
     move_disk, drain_storage - after a move to ZFS, the guest's enabled replication jobs run at once. For an HA-managed guest, the task waits
-    for them, and fails if one fails. Its token needs VM.Replicate, which the features ``sync`` and ``everyday`` have. Add that, or accept
+    for them, and fails if one fails. Its token needs VM.Replicate, which the features ``sync`` and ``everyday`` have, and on 8.4 Datastore.Allocate. Add that, or accept
     ``disk-replica-lost``.
   - >-
     move_disk, drain_storage, replication_job - a token that may not read HA's settings now meets ``ha-failover-lost`` too. Keep the

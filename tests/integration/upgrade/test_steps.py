@@ -34,7 +34,7 @@ from tests.integration.upgrade.steps import (
     refuse,
     start,
 )
-from tests.releases.stored import WITH_RECORD, releases_with, unpack
+from tests.releases.stored import RECORD_FORMATS, WITH_RECORD, releases_with, unpack
 
 __all__ = ["start"]
 
@@ -426,8 +426,15 @@ def test_an_upgrade_of_an_earlier_release_is_finished(release, scene, tmp_path):
 
 
 @pytest.mark.many_cases
-@pytest.mark.parametrize("scene", STAGES)
-@pytest.mark.parametrize("release", WITH_RECORD)
+@pytest.mark.parametrize(
+    ("release", "scene"),
+    [
+        (release, scene)
+        for scene in STAGES
+        for release in releases_with(f"upgrade-{scene}")
+        if release in RECORD_FORMATS
+    ],
+)
 def test_a_record_of_an_earlier_release_is_enough_at_each_stage(release, scene, tmp_path):
     lab = unpack(release, f"upgrade-{scene}", tmp_path)
     lab.advance(60)

@@ -24,7 +24,10 @@ def stored(release, tmp_path, monkeypatch):
     return lambda scene: unpack(release, scene, tmp_path)
 
 
-@pytest.mark.parametrize("scene", ["recovery-starting", "recovery-finished"])
+@pytest.mark.parametrize(
+    ("release", "scene"),
+    [(release, scene) for scene in ("recovery-starting", "recovery-finished") for release in releases_with(scene)],
+)
 def test_a_recovery_is_finished_and_its_guests_return(stored, release, scene):
     lab = stored(scene)
     lab.first_node = "pve2"
