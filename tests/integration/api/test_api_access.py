@@ -43,6 +43,7 @@ BEFORE_AN_UPGRADE = ("audit", "migrate", "drain", "upgrade")
     ("feature", "release"),
     [(item, "9.2") for item in WHOLE] + [(item, "8.4") for item in WHOLE if item in BEFORE_AN_UPGRADE],
 )
+@pytest.mark.plain_cluster("disks")
 def test_a_feature_is_enough_for_what_it_says(feature: str, release: str, tmp_path: Path) -> None:
     for case in of_feature(feature, tmp_path):
         lab = case.lab(release)

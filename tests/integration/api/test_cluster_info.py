@@ -141,6 +141,7 @@ def test_everything_in_as_many_requests_as_the_documentation_says(lab: Lab) -> N
     }
 
 
+@pytest.mark.plain_cluster("versions")
 def test_what_the_snapshot_holds(lab: Lab) -> None:
     state = snapshot(info(lab, subset=["all"]))
     assert (state.name, state.quorate, state.version, state.local) == ("snapshot", True, "9.2.11", "pve1")

@@ -16,6 +16,8 @@ from pve_lab.http.ca import Authority
 from tests.helpers.harness import running_lab
 from tests.integration.api.site import Site, ok, reads, refused
 
+pytestmark = pytest.mark.plain_cluster("names")
+
 JOB = {"async": 300, "poll": 1}
 CLUSTER = {"nodes": ["pve1", "pve2", "pve3"], "guests": {100: {"node": "pve2", "disk": "shared:8G"}}}
 

@@ -12,6 +12,8 @@ from tests.helpers.harness import running_lab
 from tests.helpers.prerequisites import require
 from tests.integration.api.site import Site, ok, reads, refused
 
+pytestmark = pytest.mark.plain_cluster("names")
+
 
 def cluster(name, network):
     return {"name": name, "node_defaults": {"address": f"127.0.{network}.1<n>"}, "nodes": ["pve1", "pve2"]}

@@ -11,6 +11,8 @@ import pytest
 from tests.helpers.harness import running_lab
 from tests.integration.api.site import Site, ok, reads, refused
 
+pytestmark = pytest.mark.plain_cluster("names")
+
 SECRET = "11111111-2222-4333-8444-555555555555"
 TOKEN = "team@pve!ci"
 NAMING = {

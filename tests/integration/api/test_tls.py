@@ -60,7 +60,7 @@ def test_the_ca_that_is_named_counts_whatever_the_environment_says(
 ) -> None:
     if bundle:
         monkeypatch.setenv(bundle, WORLD)
-    assert version({**way, "ca_path": lab.info["ca"]}) == "9.2.11"
+    assert version({**way, "ca_path": lab.info["ca"]}) == "9.2.10"
 
 
 def connect_strictly(lab: Lab) -> str | None:
@@ -83,7 +83,7 @@ def test_a_ca_without_key_usage_is_trusted_whatever_the_python(way: dict[str, An
     with running_lab(cluster, state=tmp_path) as old:
         with pytest.raises(ssl.SSLCertVerificationError, match="key usage"):
             connect_strictly(old)
-        assert version({**way, "api_host": old.info["hosts"], "ca_path": old.info["ca"]}) == "9.2.11"
+        assert version({**way, "api_host": old.info["hosts"], "ca_path": old.info["ca"]}) == "9.2.10"
 
 
 @pytest.mark.parametrize("bundle", ["", *BUNDLES])
@@ -110,12 +110,12 @@ def test_without_ca_path_a_bundle_stands_for_the_cas_of_the_system(
     lab: Lab, way: dict[str, Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("REQUESTS_CA_BUNDLE", lab.info["ca"])
-    assert version(way) == "9.2.11"
+    assert version(way) == "9.2.10"
 
 
 def test_only_who_says_so_goes_without(way: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("REQUESTS_CA_BUNDLE", WORLD)
-    assert version({**way, "validate_certs": False}) == "9.2.11"
+    assert version({**way, "validate_certs": False}) == "9.2.10"
 
 
 def test_a_file_that_is_not_there_is_named(way: dict[str, Any], tmp_path: Path) -> None:
@@ -151,7 +151,7 @@ def test_a_node_with_its_own_certificate_only_trusts_that_and_no_proxy(lab, way,
         monkeypatch.setenv("no_proxy", "")
         on_node = way | {"api_host": None, "api_port": int(port), "api_timeout": 5}
         if is_own:
-            assert version(on_node) == "9.2.11"
+            assert version(on_node) == "9.2.10"
         else:
             with pytest.raises(MobilityError, match="not that of this node"):
                 version(on_node)

@@ -9,6 +9,8 @@ import pytest
 from tests.helpers.harness import running_lab
 from tests.integration.api.site import Site, ok
 
+pytestmark = pytest.mark.plain_cluster("names")
+
 NODES = ["pve1", "pve2", "pve3"]
 CLUSTER = {
     "node_defaults": {"updates": {"pve-manager": "9.2.12", "libc6": "2.41-13"}, "boot": "20s"},

@@ -7,6 +7,8 @@ import pytest
 from tests.helpers.harness import running_lab
 from tests.integration.api.site import Site, ok
 
+pytestmark = pytest.mark.plain_cluster("names")
+
 CLUSTER = {
     "node_defaults": {"release": "9.1", "upgrade": "9.2"},
     "nodes": ["pve1", "pve2", "pve3"],

@@ -23,6 +23,8 @@ NOT_PVE3 = {"when": "inventory_hostname != 'pve3'"}
 OBJECTS = [{"fail": {"msg": "{{ 'own hook' | upper }}"}}]
 JSON_CALLBACK = """
 from ansible.plugins.callback import CallbackBase
+
+pytestmark = pytest.mark.plain_cluster("names")
 class CallbackModule(CallbackBase):
     CALLBACK_VERSION, CALLBACK_TYPE, CALLBACK_NAME = 2.0, "stdout", "json"
     def v2_playbook_on_stats(self, stats):

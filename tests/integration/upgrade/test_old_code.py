@@ -18,6 +18,7 @@ MICROCODE = {"packages": {"intel-microcode": "3.1"}, "updates": {"intel-microcod
 
 
 @pytest.mark.many_cases
+@pytest.mark.plain_cluster("versions")
 def test_vms_move_once_for_a_new_qemu_and_nothing_else_is_disturbed(start):
     lab = cluster(start, REVISION, GUESTS | {120: CLUSTER["guests"][120]})
     others = {vmid: lab.cluster.nodes["pve1"].running[vmid] for vmid in (120, 200)}

@@ -15,7 +15,7 @@ from tests.integration.upgrade.playbook import guests
 from tests.integration.upgrade.steps import DPKG_FAILS
 from tools.area import CHECKOUT
 
-pytestmark = pytest.mark.own_lab
+pytestmark = [pytest.mark.own_lab, pytest.mark.plain_cluster("names")]
 
 NODES = ["pve1", "pve2", "pve3"]
 HOMES = dict(enumerate(NODES, 101))

@@ -71,6 +71,7 @@ CASES = {
 
 @pytest.mark.many_cases
 @pytest.mark.parametrize(("guests", "more", "expected"), CASES.values(), ids=CASES)
+@pytest.mark.plain_cluster("versions")
 def test_all_return_with_the_planned_moves(start, guests, more, expected):
     lab, homes = left_by_an_upgrade(start, *guests, **more)
     done = Job(lab, homing="end").succeed()

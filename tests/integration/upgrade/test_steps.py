@@ -42,6 +42,7 @@ STAGES = ("installing", "before-restart", "restarted", "verifying", "releasing",
 
 
 @pytest.mark.many_cases
+@pytest.mark.plain_cluster("versions")
 def test_an_upgrade_and_its_report(start, tmp_path):
     lab = start()
     before = operator_state(lab)

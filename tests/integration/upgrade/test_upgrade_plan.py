@@ -49,6 +49,7 @@ NONSENSE: list[dict[str, Any]] = [
 
 
 @pytest.mark.always
+@pytest.mark.plain_cluster("versions")
 def test_an_upgrade_is_planned(tmp_path: Path) -> None:
     with running_lab(CLUSTER) as lab:
         outcome = play(
