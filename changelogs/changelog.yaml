@@ -2422,9 +2422,9 @@ releases:
       - apply - nothing is removed while the cluster file has an unknown key, and
         a line that begins with a no-break space is refused. Correct the key, or move
         it to another file.
-      - drain - ``state=returned`` fails if a guest could return later, as after a login
-        is repaired, and so does an upgrade with ``homing``. Remove the cause or accept
-        its finding, and run it again.
+      - drain - ``state=returned`` fails if a guest could return later, as after a
+        login is repaired, and so does an upgrade with ``homing``. Remove the cause
+        or accept its finding, and run it again.
       - drain - the drain of a node without guests is recorded too, and reports ``changed``.
         A drain that has failed before its first migration also keeps its node closed.
         End both like any other drain, with ``state=returned`` or ``state=restored``.
@@ -2565,6 +2565,11 @@ releases:
       - New option ``accept`` for ``node_maintenance``, ``replication_policy`` and
         ``offsite_jobs``, for the roles ``replication`` and ``offsite_copies``, and
         for the playbook ``offsite_copies``.
+      release_summary: A task that would cost a guest its last replica, failover,
+        backups, offsite copies or encryption is refused, where it used to warn. Roles
+        work on the nodes for which they run, and settings that were ignored are refused.
+        Deprecated modules and options are removed. Update all controllers of a cluster
+        together, and run your playbooks with ``--check`` first.
       removed_features:
       - drain, drain_storage, follow, migrate, move_disk, replication_job - the options
         ``follow`` and ``for_seconds``, ``wait`` of ``drain`` and ``drain_storage``,
@@ -2619,3 +2624,152 @@ releases:
     - upgrade-last-look.yml
     - waits-end.yml
     release_date: '2027-01-05'
+  2.1.0:
+    changes:
+      breaking_changes:
+      - migrate, drain, move_disk, replication_job, replication_policy - if SSH fails
+        on a guest's node but works on others, a new copy of a ZFS disk is refused,
+        unless its target is seen to encrypt it. An encrypted disk could be stored
+        in clear text. Repair the login, or accept ``disk-encryption-unknown``, for
+        a job ``replica-decrypted``.
+      - move_disk, drain_storage - after a move to ZFS, the guest's enabled replication
+        jobs run at once. For an HA-managed guest, the task waits for them, and fails
+        if one fails. Its token needs VM.Replicate, which the features ``sync`` and
+        ``everyday`` have, and on 8.4 Datastore.Allocate. Add that, or accept ``disk-replica-lost``.
+      - move_disk, drain_storage, replication_job - a token that may not read HA's
+        settings now meets ``ha-failover-lost`` too. Keep the guest on shared storage
+        or keep its replica, or accept that finding.
+      - 'replication_job, replication_policy, move_disk, drain_storage, apply - if
+        each node that HA may choose has a guest''s disks, a task that would end that
+        is refused with ``ha-failover-lost``. HA could pick the node without them,
+        and the guest stayed off. Narrow the guest''s strict HA rule first, or use
+        ``guest_layout``, ``ha: create`` or ``replication_ha: create``.'
+      bugfixes:
+      - Advice - ``backup-lost`` names the storage that the target lacks. The audit
+        no longer says that ``zfs_storage`` empties unlisted datasets. The refusals
+        of a node in two ``sets`` and of a bare ``nodes`` name a way out. That of
+        a hook for another node advises ``--limit``.
+      - Files - valid UTF-8 is always read as UTF-8. A short file with a symbol was
+        read as Windows-1252. UTF-16 without a byte order mark is now refused, so
+        save such a file as UTF-8.
+      - audit, preflight - "Work lost" and ``loss_s`` are at least the longest interval
+        of the replication schedule. They only had the replica's present age. Raise
+        limits that a play compares with ``loss_s``.
+      - drain - ``state=returned`` fails if a guest stays away, as the role ``drain_node``
+        does, unless the node first has to be upgraded or to leave maintenance mode.
+        It was green if a lock, a task or a missing replica was the cause. Name a
+        guest in ``exclude`` to leave it where it is.
+      - drain, drain_node - ``state=restored`` reports a change when it opens a drained
+        node, so handlers of that task now run.
+      - drain, drain_node, rolling_upgrade - ``state=abandoned`` fails if a guest
+        that the work has shut down stays off on an online node. The work is given
+        up anyway. Start the guest as the message or ``status`` says.
+      - drain, drain_node, rolling_upgrade - ``state=abandoned`` is refused if a guest
+        that stays away would lose its backups or offsite copies, as a migration is.
+        A node that is offline can always be given up. Let the backup job run on all
+        nodes, or run ``offsite_copies`` first, or accept ``backup-lost`` or ``offsite-lost``.
+      - drain, rolling_upgrade - a node whose release could not be read is named as
+        such, with the ID ``not-judged``. It was called older, and ``pinned=auto``
+        could shut a guest down for that. Run the task again when the node answers.
+      - 'drain_storage - the role empties a shared storage with ``serial``, and fails
+        if it still has disks of nodes that are not in the play. Use ``hosts: localhost``
+        or ``--limit``, or set ``drain_storage_require_empty`` to ``false``. In ``stays``,
+        a disk on a shared storage has the node of its guest.'
+      - migrate - a refusal names every finding that blocks an HA partner. ``accept=ha-partner-stuck``
+        lifted all of them while only the first was shown, so an encrypted disk could
+        be stored in clear text. If a play has that consent, run it once with ``--check``
+        and without the consent, and read the causes.
+      - migrate, apply - an unset ``timeout`` grows by the time that copies need under
+        the automatic ``bwlimit``, also in a run that adopts them. To keep a fixed
+        hour, set ``timeout=1h``, or ``step_timeout=1h`` in the playbook ``apply``.
+      - migrate, drain - ``accept=node-maintenance`` no longer lets a guest onto a
+        node that is also drained, cordoned or shutting down. End the drain first,
+        or also accept ``node-drained``.
+      - migrate, drain, move_disk, replication_job, replication_policy, apply - if
+        reading the backup jobs, the storages or HA's settings fails, what could cost
+        backups, encryption or a failover is refused. Run the task again when the
+        cluster answers.
+      - migrate, drain, node_maintenance, rolling_upgrade - without SSH, a replicated
+        container is refused a node whose task list does not reach back to its boot,
+        because the container may have run there. Add the node to the inventory with
+        SSH, or accept ``zfs-stale-pages``.
+      - migrate, drain, rolling_upgrade, apply - short copies that together fill corosync's
+        only link for a minute get the automatic ``bwlimit`` too, and take up to 1.6
+        times as long. A VM that changes its data nearly as fast as its limit takes
+        longer, or does not converge. Set ``bwlimit``, or ``accept=corosync-flooded``
+        for no limit.
+      - migrate, drain, rolling_upgrade, apply - the automatic ``bwlimit`` only goes
+        by the links of a migration's two nodes. A long copy gets the whole safe rate,
+        and copies that share it get parts by their size. Plans and check mode estimate
+        with these limits. Where a limit may apply, the link speed of every node is
+        read over SSH.
+      - migrate, drain, rolling_upgrade, apply, remote_migrate - never send or advise
+        a ``bwlimit`` above 2047 MiB/s, and lower a higher one. Proxmox VE lets such
+        a limit overflow, so offline copies crawled.
+      - migrate, follow - the node that a replicated container has left also drops
+        its page cache after ``wait=false``, or after a run was killed. ``follow``
+        or the next migration, drain or upgrade makes the drop, and ``status`` names
+        it until then. Give ``follow`` the inventory with SSH that ``migrate`` has.
+      - playbooks migrate and move_disk - obey ``-e on_timeout``, which they ignored.
+        Omit ``on_timeout=cancel`` if a move should continue after ``move_timeout``.
+      - replication_job, replication_policy - on Proxmox VE 8.4, report a missing
+        Datastore.Allocate before the first write, and in check mode, as on 9. Work
+        as root there.
+      - replication_job, replication_policy, apply - refuse a first job whose snapshot
+        of thick volumes would fill the guest's own pool, alone or with the other
+        new jobs of the task. Free space, make the volumes thin, or accept ``space-source``.
+      - replication_policy, apply - no longer overwrite the nodes of one of their
+        HA rules that somebody has narrowed by hand.
+      - 'replication_policy, apply - write a guest''s HA rule before they remove its
+        replica. With ``ha: create``, the old replica and the old rule stay until
+        each node of the new rule has its first copy. Run the policy again then.'
+      - rolling_upgrade - fails if a guest has crashed or powered itself off after
+        its migration, as for any other guest. The upgrade ended well without naming
+        it. Start the guest, or set ``accept_checks=guests``.
+      - rolling_upgrade - names the Python package charset-normalizer before any change
+        if it is missing, as with Ubuntu's ``python3-requests``. Upgrades failed with
+        "The plan is no longer in the journal". Run ``pip install charset-normalizer``.
+      - rolling_upgrade, drain - a guest's uptime no longer counts as its boot time
+        and downtime if the first look at it is slow.
+      - 'zfs_storage, drain_storage - in a play for ``GROUP[0]``, the roles fail for
+        what is left on the other nodes. Use ``hosts: localhost`` or ``run_once: true``
+        for the whole cluster, or name the host to work on it alone.'
+      minor_changes:
+      - The site example is now its two roles and one task of ``guest_layout``, with
+        the same variables. It can move the replica of an HA-managed guest, and its
+        ``--check`` sees all steps. Copy ``site.yml`` again. The old one still works.
+      - apply - moves the disks of a template that has no linked clones.
+      - drain, upgrade_plan - plans have version 9, with ``safe_rates`` and the ``share``
+        of each move. Earlier plans still run.
+      - lab - the nodes answer ``pvecm status``, ``qm list`` and ``pct list``, so
+        hooks that use them can be rehearsed.
+      release_summary: A guest that would have survived the loss of its node before
+        a task survives it afterwards, whichever node HA picks. The new module ``guest_layout``
+        gives a guest its node, storage and replicas in one task. The automatic ``bwlimit``
+        costs little more than the room for corosync. Some plays that were green,
+        although a guest was left off or unprotected, now fail. Each entry says what
+        to change.
+      security_fixes:
+      - login - a token ID or user that is pasted as ``user@realm!name=SECRET`` is
+        refused without printing the secret. If you have made that mistake before,
+        look for the secret in your logs, and renew the token.
+    fragments:
+    - abandoned.yml
+    - automatic-limit.yml
+    - consents.yml
+    - crashed-guest.yml
+    - excused-nodes.yml
+    - failover-kept.yml
+    - first-snapshot.yml
+    - guest-layout.yml
+    - lab-status-programs.yml
+    - on-timeout.yml
+    - stale-pages.yml
+    - summary.yml
+    - true-figures.yml
+    - utf-8-first.yml
+    modules:
+    - description: Give a guest its node, storage and replicas
+      name: guest_layout
+      namespace: ''
+    release_date: '2027-01-08'

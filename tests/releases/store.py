@@ -64,12 +64,14 @@ SCENES = {
     "apply-second-guest": (APPLY, "/100/status/shutdown"),
     "upgrade-versions": (UPGRADE + " -e save_versions={folder}/versions.yml", None),
     "disk-stopping": ("pve.mobility.move_disk -e guest=dns -e storage=tank -e allow_stop=true", "/200/status/shutdown"),
+    "pages-moving": ("pve.mobility.migrate -e guest=dns -e target=pve2", "/200/migrate"),
 }
 """The arguments of ansible-playbook, and after which writes to the API it is killed (see ``_written``)."""
 CLUSTERS = {
     "frozen": HERE / "preferred.yml",
     "partners": HERE / "partners.yml",
     "balanced": HERE / "balanced.yml",
+    "pages": HERE / "pages.yml",
     "remote": "two-clusters",
     "auto": CHECKOUT / "docs" / "labs" / "installer.yml",
     **dict.fromkeys(("exported", "offsite", "apply"), HERE / "drifted.yml"),

@@ -152,6 +152,15 @@ def test_the_note_of_a_disk_move_names_the_guest_that_it_left_off(release, tmp_p
     assert [row["guest"] for row in done(lab, "status_info", {})["left_behind"]] == [200]
 
 
+@pytest.mark.parametrize("release", releases_with("pages-moving"))
+def test_the_note_of_a_migration_names_the_node_that_has_to_drop_its_pages(release, tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
+    lab = unpack(release, "pages-moving", tmp_path)
+    lab.advance(30)
+    (owed,) = done(lab, "status_info", {})["left_behind"]
+    assert owed["guest"] == 200 and "SSH to pve1" in owed["remedy"]
+
+
 @pytest.mark.parametrize("release", releases_with("auto-finished"))
 def test_the_steps_of_pinned_auto_are_undone(release, tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
