@@ -11,6 +11,13 @@ from tests.integration.witness.scenes import STORAGES
 from tests.integration.witness.world import World
 
 POLICIES = ("conditional", "freeze", "failover", "migrate")
+SOFTWARE = (
+    {"release": 8.4, "version": "8.4.14"},
+    {"release": 9.1, "upgrade": 9.2},
+    {"release": 9.2, "upgrade": 9.3},
+    {"release": 9.3, "version": "9.3.1"},
+)
+"""Nodes that only reboot have one version of pve-manager, because an upgrade takes no guest back to an older one."""
 
 
 def draw(seed):
@@ -41,9 +48,7 @@ def has_balancer(layout):
 def _frame(dice):
     """Return the nodes and the options of the datacenter."""
     nodes = [f"pve{number + 1}" for number in range(dice.choice((2, 3, 3, 3, 4)))]
-    software = dice.choice(
-        ({"release": 8.4}, {"release": 9.1, "upgrade": 9.2}, {"release": 9.2, "upgrade": 9.3}, {"release": 9.3})
-    )
+    software = dice.choice(SOFTWARE)
     datacenter = {"ha": {"shutdown_policy": dice.choice(POLICIES)}}
     if software["release"] >= 9.2 and dice.random() < 0.4:
         datacenter["crs"] = {"ha": "static", "ha-auto-rebalance": 1}
