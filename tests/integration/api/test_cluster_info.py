@@ -16,6 +16,8 @@ from tests.helpers.adhoc import Cost, call
 from tests.helpers.clusters import STORAGES
 from tests.helpers.harness import Lab, running_lab
 
+pytestmark = pytest.mark.plain_cluster("versions")
+
 CLUSTER_REQUESTS = 22
 """For everything, on releases with HA rules: the resources, and 19 others."""
 NODE_REQUESTS = 4
@@ -141,7 +143,6 @@ def test_everything_in_as_many_requests_as_the_documentation_says(lab: Lab) -> N
     }
 
 
-@pytest.mark.plain_cluster("versions")
 def test_what_the_snapshot_holds(lab: Lab) -> None:
     state = snapshot(info(lab, subset=["all"]))
     assert (state.name, state.quorate, state.version, state.local) == ("snapshot", True, "9.2.11", "pve1")

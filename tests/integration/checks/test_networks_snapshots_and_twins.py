@@ -77,6 +77,7 @@ def test_an_unused_bridge_changes_nothing():
 
 @pytest.mark.many_cases
 @pytest.mark.parametrize("homing", ["each", "end"])
+@pytest.mark.plain_cluster("versions")
 def test_an_upgrade_keeps_each_pair_together(homing):
     other = {"node": "pve2"}
     lab = start({100: FIREWALL, 101: APP, 102: FIREWALL | other | {"name": "fw2"}, 103: APP | other | {"name": "app2"}})
@@ -163,6 +164,7 @@ def test_the_last_twin_only_goes_down_with_consent(name):
 
 @pytest.mark.many_cases
 @pytest.mark.parametrize("options", [{}, {"pinned": "auto"}, {"stay": ["dns2"]}])
+@pytest.mark.plain_cluster("versions")
 def test_an_upgrade_does_not_begin_if_it_would_take_the_last_twin_down(options):
     assert "last-twin" in upgrade(twins({"running": False}), restart_only=True, **options).error
     assert not upgrade(twins({}), restart_only=True, **options).error

@@ -16,6 +16,8 @@ from pve_lab.node_hosts import write
 from tests.helpers.adhoc import Cost, call
 from tests.helpers.harness import INTEGRATION, Lab, play, running_lab
 
+pytestmark = pytest.mark.plain_cluster("backups")
+
 KEEPER = {"secret": "11111111-2222-4333-8444-777777777777", "privsep": False}
 BLIND = {"secret": "11111111-2222-4333-8444-888888888888", "privsep": False}
 

@@ -8,6 +8,8 @@ import pytest
 
 from tests.bench.foretold import KINDS, cluster, drains
 
+pytestmark = pytest.mark.plain_cluster
+
 
 @pytest.mark.many_cases
 @pytest.mark.parametrize("kind", KINDS)

@@ -17,6 +17,7 @@ TASKS = [
 ]
 
 
+@pytest.mark.plain_cluster("names")
 def test_a_hook_reads_the_quorum_and_the_guests_of_a_node(tmp_path):
     with running_lab(CLUSTER, speed=60.0) as lab:
         site = Site(lab, tmp_path)

@@ -22,6 +22,7 @@ def switch(lab, state="active"):
 
 
 @pytest.mark.many_cases
+@pytest.mark.plain_cluster
 def test_a_drain_takes_little_longer_than_maintenance_mode_alone():
     description = cluster(10, 5)
     assert mean_seconds(description, ours=True) <= 1.15 * mean_seconds(description, ours=False)

@@ -127,6 +127,7 @@ def test_a_token_without_ha_leaves_its_guests_to_the_mode():
 @pytest.mark.many_cases
 @pytest.mark.parametrize("state", ["returned", "restored", "abandoned"])
 @pytest.mark.parametrize("features", [(), WITHOUT_HA], ids=["root", "token"])
+@pytest.mark.plain_cluster("disks")
 def test_no_container_returns_to_a_node_without_its_storage(features, state):
     stays = {"ha": False, "disk": "tank:1G"}
     lab = left_to_ha({101: stays, 200: CONTAINER}, stay=["101"])

@@ -132,6 +132,7 @@ def drain_on_other_host(folder, *, of_host, of_controller, environment=None, sta
     return play(folder / "play.yml", of_controller, inventory=inventory, environment=environment or {}, folder=folder)
 
 
+@pytest.mark.plain_cluster("names")
 def test_the_switch_is_only_delegated_to_the_same_cluster(tmp_path):
     old = cluster("9.2.11", "9.2.11", "9.2.11")
     with running_lab(old, speed=60.0) as lab, running_lab(old, speed=60.0) as twin:

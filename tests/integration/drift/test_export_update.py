@@ -100,6 +100,7 @@ def job(lab, name, **values):
         ),
     ],
 )
+@pytest.mark.plain_cluster("limits")
 def test_only_what_has_changed_is_written(change, expected):
     lab = cluster(GUESTS)
     text = updated(lab, OWN)

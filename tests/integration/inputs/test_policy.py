@@ -163,6 +163,7 @@ def _own_folder(tmp_path, monkeypatch):
 
 @pytest.mark.many_cases
 @pytest.mark.parametrize("command", COMMANDS)
+@pytest.mark.plain_cluster("disks")
 def test_a_command_obeys_each_option(command):
     usual, ignored, unproven = Seen(command, {}), [], []
     assert set(usual.starts) == {VM, BUSY, CT}

@@ -67,6 +67,7 @@ def test_a_guest_that_the_account_may_not_see_forbids_it(path: str, through: str
         assert lab.cluster.nodes["pve3"].shutting_down
 
 
+@pytest.mark.plain_cluster("names")
 def test_an_account_that_may_not_needs_the_shell_of_that_node(tmp_path: Path) -> None:
     (tmp_path / "play.yml").write_text(PLAY, encoding="utf-8")
     with running_lab(CLUSTER, speed=60.0) as lab:

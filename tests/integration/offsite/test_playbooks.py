@@ -16,6 +16,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.records.record 
 from pve_lab.node_hosts import write
 from tests.helpers.harness import Lab, Outcome, play, running_lab
 
+pytestmark = pytest.mark.plain_cluster("disks")
+
 CLUSTER: dict[str, Any] = {
     "name": "office",
     "nodes": ["pve1", "pve2", "pve3"],

@@ -10,6 +10,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from tests.helpers.harness import inventory_of, play, running_lab
+from tests.helpers.uneven import with_domain
 
 PLAN_FILE = "plan.json"
 _SPEED = 100.0
@@ -76,6 +77,8 @@ def played(wanted: Play) -> Played:
 def _run_role(wanted, lab, folder):
     role = {"role": f"pve.mobility.{wanted.role}"}
     role |= {f"{wanted.role}_{name}": value for name, value in wanted.variables.items()}
+    if hosts := [name for name in wanted.variables.get("nodes", ()) if name in lab.info["nodes"]]:
+        role[f"{wanted.role}_nodes"] = list(with_domain(dict.fromkeys(hosts)))
     playbook = folder / "play.yml"
     playbook.write_text(json.dumps([{"hosts": "localhost", "gather_facts": False, "roles": [role]}]))
     inventory = inventory_of(lab, folder) if wanted.has_inventory else None

@@ -27,6 +27,8 @@ from tests.integration.options.repeated_table import (
 )
 from tests.integration.options.typed_commands import type_command
 
+pytestmark = pytest.mark.plain_cluster("disks", "versions")
+
 PAUSE_S = 1200
 """Until the command is pasted. By then the lease has ended, and replicas are too old for a migration."""
 

@@ -13,6 +13,8 @@ import pytest
 from tests.helpers.clusters import cluster
 from tests.helpers.harness import Lab, play, running_lab, webhook
 
+pytestmark = pytest.mark.plain_cluster("disks")
+
 HEADINGS = ("TASK [", "PLAY [", "ok: [", "skipping: [", "changed: [", "included: ", '"msg"')
 """What only Ansible's own output has."""
 

@@ -78,6 +78,7 @@ def test_a_failure_that_the_play_expects_is_not_announced(tmp_path):
     assert "Trace of the failure" not in said, said.text
 
 
+@pytest.mark.plain_cluster("names")
 def test_vvv_shows_failed_commands_and_the_choice_of_a_target(tmp_path):
     disk = {"pve.mobility.move_disk": {"guest": "db", "disk": "all", "storage": "shared"}}
     drain = {"pve.mobility.drain": {"node": "pve1"}}

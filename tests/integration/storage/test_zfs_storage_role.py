@@ -25,6 +25,7 @@ CLUSTER = {
 }
 
 
+@pytest.mark.plain_cluster("backups")
 def test_disks_only_move_with_consent_to_the_shutdowns(tmp_path):
     file = tmp_path / "fix.yml"
     file.write_text(json.dumps([{"hosts": "localhost", "gather_facts": False, "roles": ["pve.mobility.zfs_storage"]}]))

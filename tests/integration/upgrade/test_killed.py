@@ -134,6 +134,7 @@ def test_a_guest_that_has_stopped_serving_is_not_excused_by_a_new_job(start):
 @pytest.mark.parametrize(
     "earlier", [pytest.param({"max_nodes": 1}, marks=pytest.mark.long), {}], ids=["after a canary", "after the upgrade"]
 )
+@pytest.mark.plain_cluster("versions")
 def test_while_guests_move_home(start, earlier):
     def make_lab(kill):
         lab = cluster(start, None, ONE, kill)

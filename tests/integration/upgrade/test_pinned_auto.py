@@ -58,6 +58,7 @@ def test_the_shorter_outage_of_a_container_wins(size, fate):
 
 @pytest.mark.many_cases
 @pytest.mark.parametrize(("homing", "fate"), [("never", "restart"), ("end", "stay")])
+@pytest.mark.plain_cluster("versions")
 def test_the_way_home_counts(homing, fate):
     lab = start({103: {"disk": "local-lvm:14G", "type": "ct"}}, SLOW)
     assert fates(upgrade(lab, homing=homing, last=["pve1"])) == {103: fate}

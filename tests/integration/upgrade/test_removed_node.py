@@ -50,6 +50,7 @@ def test_the_same_command_finishes_the_upgrade(start, guests, first):
 
 @pytest.mark.many_cases
 @pytest.mark.parametrize("state", ["upgraded", "abandoned"])
+@pytest.mark.plain_cluster("versions")
 def test_what_was_held_for_a_node_that_failed_is_released_or_named(start, state):
     gpu = VM | {"name": "gpu", "node": "pve4", "hostpci0": "0000:41:00.0"}
     lab = start(nodes=NODES, guests=GUESTS | {141: gpu}, ha=None, ceph={"nodes": list(NODES)})

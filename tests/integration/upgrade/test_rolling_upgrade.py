@@ -13,6 +13,8 @@ import pytest
 from tests.helpers.harness import INTEGRATION, Lab, inventory_of, play, running_lab, webhook
 from tests.integration.upgrade.playbook import CLUSTER, QUICK, RUNS, guests, node_states, upgrade
 
+pytestmark = pytest.mark.plain_cluster("names", "versions")
+
 HOOKS = INTEGRATION / "hooks"
 
 
@@ -40,7 +42,6 @@ def versions(lab: Lab) -> dict[str, str]:
         ({"node_hosts": {"pve1": "pve2"}}, "pve2 is the node pve2, not pve1."),
     ],
 )
-@pytest.mark.plain_cluster("names")
 def test_what_cannot_work_is_refused_first(lab: Lab, tmp_path: Path, given: dict[str, str], words: str) -> None:
     refused = upgrade(lab, tmp_path, "--check", **given)
     assert refused.code != 0
@@ -90,7 +91,6 @@ def test_without_a_terminal_auto_is_required(lab: Lab, tmp_path: Path) -> None:
     assert "Rolling upgrade of" not in refused, "nothing was downloaded or planned"
 
 
-@pytest.mark.plain_cluster("names", "versions")
 def test_shown_stopped_gone_on_with_and_reported(lab: Lab, tmp_path: Path) -> None:
     lab.control("DELETE", "/requests")
     shown = upgrade(lab, tmp_path, "--check")
