@@ -87,7 +87,7 @@ def _shared_storage(cluster):
         return "shared"
     for name, storage in cluster["storages"].items():
         is_everywhere = not {"nodes", "per_node", "online", "disable"} & storage.keys()
-        if storage["type"] in _ALWAYS_SHARED and is_everywhere and "images" in storage.get("content", "images"):
+        if storage.get("type") in _ALWAYS_SHARED and is_everywhere and "images" in storage.get("content", "images"):
             return name
     return None
 

@@ -39,6 +39,8 @@ from tests.integration.predictions.check_mode import check_mode
 from tests.integration.predictions.draw import draw
 from tools.area import CHECKOUT
 
+pytestmark = pytest.mark.plain_cluster
+
 FILES = sorted(
     path
     for folder in ("docs", "extensions", "lab")

@@ -46,3 +46,20 @@ check mode knows the privilege that 8.4 asks for:
   kinds: [fails]
   commands: [replication_job]
   shows: Datastore\.Allocate on /storage is needed
+
+HA may choose the node of a replica that is to go:
+  from: 2.0.0
+  harm: HA recovers the guest on a node without its disks, and it stays off.
+  page: if HA could afterwards choose a node without the guest's disks
+  kinds: [fails]
+  commands: [replication_job]
+  shows: but afterwards it may choose .* \(ha-failover-lost\)
+
+a disk move waits for the replicas of an HA-managed guest:
+  from: 2.0.0
+  harm: HA cannot recover the guest until the next scheduled run.
+  page: waits for them if HA manages the guest
+  kinds: [slower]
+  commands: [move_disk]
+  shows: move_disk takes
+  at_most: 90
