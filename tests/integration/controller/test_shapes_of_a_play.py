@@ -59,7 +59,7 @@ TABLE = {
     "replication": "      3    3   3    3    3   3    3",
     "api_access": "       -    -   -    -    -   -    -",
 }
-ON_MAIN_PATH = [("drain_storage", "one node"), ("rolling_upgrade", "one node")]
+ON_MAIN_PATH = [(role, "one node") for role in TABLE if role != "offsite_copies"]
 
 
 def has_changed(role, lab, said, node):
@@ -115,11 +115,11 @@ SHARED = CLUSTER | {"storages": {"old": NAS, "tank": NAS | {"export": "/new"}}}
 @pytest.mark.parametrize(
     ("role", "cluster", "of_play", "words", "expected"),
     [
-        ("zfs_storage", CLUSTER, {"hosts": "pve_nodes[0]"}, "", "1!"),
+        pytest.param("zfs_storage", CLUSTER, {"hosts": "pve_nodes[0]"}, "", "1!", marks=pytest.mark.main_path),
         ("zfs_storage", CLUSTER, {"serial": 1}, "", "123"),
         ("drain_storage", CLUSTER, {"hosts": "{{ groups.pve_nodes[0] }}"}, "", "1!"),
         ("drain_storage", SHARED, {"hosts": f"pve2{DOMAIN}"}, "", "2!"),
-        ("drain_storage", SHARED, {"serial": 1}, "", "123"),
+        pytest.param("drain_storage", SHARED, {"serial": 1}, "", "123", marks=pytest.mark.main_path),
         ("drain_storage", SHARED, {}, f"--limit pve1{DOMAIN}", "1"),
     ],
 )

@@ -443,7 +443,6 @@ def test_the_node_starts_an_ha_managed_container_that_goes_off_late(shutdown):
     assert works(lab, 200)
 
 
-@pytest.mark.many_cases
 def test_giving_up_waits_for_the_step_and_starts_its_guests():
     lab = start({100: WITH_DONGLE | {"shutdown": "900s", "startup": "order=1,down=1200"}, 200: BOUND})
     with pytest.raises(Killed), killed_when_the_node_takes_over():

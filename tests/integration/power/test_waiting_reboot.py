@@ -168,7 +168,6 @@ def test_the_guests_of_a_node_that_is_back_do_not_wait_for_another_node():
     assert outages(lab).keys() == {105, 107} and max(outages(lab).values()) < PLAIN_REBOOT_S
 
 
-@pytest.mark.many_cases
 def test_guests_run_while_ceph_delays_the_reboot():
     lab = start({105: WITH_DONGLE}, ceph={"recovery": "20m"})
 

@@ -38,7 +38,6 @@ def were_down_together(lab):
     return any(max(a, c) < min(b, d) for a, b in times_down(lab, 200) for c, d in times_down(lab, 201))
 
 
-@pytest.mark.many_cases
 @pytest.mark.parametrize(
     "variables", [{}, {"pinned": "fail", "homing": "each"}, {"stay": ["201"], "pinned": "stop"}, {"stay": ["200"]}]
 )

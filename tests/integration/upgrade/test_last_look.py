@@ -82,7 +82,6 @@ def crash(lab):
     lab.advance(90)
 
 
-@pytest.mark.many_cases
 @pytest.mark.parametrize("homing", ["each", "end"])
 def test_a_guest_whose_node_fails_during_the_last_migration_is_named_and_left_off(lab, homing):
     during_last_migration(lab, power_failure)
@@ -93,7 +92,6 @@ def test_a_guest_whose_node_fails_during_the_last_migration_is_named_and_left_of
     assert Job(lab, homing=homing, **TWO).succeed().result["finished"]
 
 
-@pytest.mark.many_cases
 @with_ha
 @pytest.mark.parametrize("way_out", ["migrate", "accept"])
 def test_a_guest_that_ha_has_recovered_elsewhere_is_named_and_left_there(lab, way_out):
@@ -107,7 +105,6 @@ def test_a_guest_that_ha_has_recovered_elsewhere_is_named_and_left_there(lab, wa
     assert (places(lab)[WEB] == "pve2") == (way_out == "migrate")
 
 
-@pytest.mark.many_cases
 @with_ha
 def test_guests_that_their_owners_migrate_do_not_count(lab):
     def migrate_twice():
@@ -118,7 +115,6 @@ def test_guests_that_their_owners_migrate_do_not_count(lab):
     assert places(lab)[WEB] == "pve1"
 
 
-@pytest.mark.many_cases
 @pytest.mark.parametrize("lab", [{}, {"ha": True}], indirect=True, ids=["plain", "ha"])
 def test_a_guest_that_its_owner_has_stopped_on_another_node_does_not_count(lab):
     def stop_and_migrate():
@@ -129,7 +125,6 @@ def test_a_guest_that_its_owner_has_stopped_on_another_node_does_not_count(lab):
     assert places(lab) == {SLOW: "pve1"}
 
 
-@pytest.mark.many_cases
 def test_a_guest_that_fails_between_two_rounds_counts(lab):
     job = Job(lab, homing="each", before_step=before_step("begin_round", lambda: crash(lab), nth=2), **TWO)
     assert "101 web (stopped on pve2) ran before" in job.run().error
@@ -141,7 +136,6 @@ def test_a_run_that_pauses_looks_too_and_forgets_its_guests_afterwards(lab):
     Job(lab, max_nodes=1, accept_checks=["guests"], **TWO).succeed()
 
 
-@pytest.mark.many_cases
 def test_what_fails_during_a_pause_does_not_count(lab):
     Job(lab, max_nodes=1, **TWO).succeed()
     crash(lab)
@@ -149,7 +143,6 @@ def test_what_fails_during_a_pause_does_not_count(lab):
     assert Job(lab, **TWO).succeed().result["finished"]
 
 
-@pytest.mark.many_cases
 def test_another_controller_knows_the_guests_of_a_killed_run(lab):
     def die():
         raise Killed
@@ -160,7 +153,6 @@ def test_another_controller_knows_the_guests_of_a_killed_run(lab):
     assert "101 web (stopped on pve2) ran before" in Job(lab, take_over=True, **TWO).run().error
 
 
-@pytest.mark.many_cases
 def test_a_run_that_only_brings_guests_home_looks_too(lab):
     Job(lab, **TWO).succeed()
     during_last_migration(lab, power_failure)
