@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import functools
 import json
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from pathlib import Path
 from typing import Any, cast
 
@@ -44,10 +44,10 @@ class Lab:
         self.first_node = next(iter(cluster.nodes))
 
     @classmethod
-    def from_dict(cls, description: Mapping[str, Any]) -> Lab:
+    def from_dict(cls, description: Mapping[str, Any], without: Collection[str] = ()) -> Lab:
         from pve_lab.cluster_file import load
 
-        return cls(load(uneven(description)))
+        return cls(load(uneven(description, without)))
 
     @classmethod
     def from_file(cls, path: str | Path) -> Lab:

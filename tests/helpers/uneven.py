@@ -22,14 +22,14 @@ _NEWEST_ZFS = {"kernel": "7.0.14-31-pve", "packages": {"zfsutils-linux": "2.4.5-
 _ALWAYS_SHARED = ("nfs", "rbd")
 
 
-def uneven(description):
-    """Return a copy of the description with the differences."""
+def uneven(description, without=()):
+    """Return a copy of the description with the differences, except the named ones."""
     # Guests and nodes of a description often share their settings, and so do those of its copy.
     cluster = copy.deepcopy(dict(description))
     if isinstance(cluster.get("nodes"), list | tuple):
         cluster["nodes"] = {name: {} for name in cluster["nodes"]}
     for name, add in _OF_THE_CLUSTER.items():
-        if _is_wanted(name):
+        if _is_wanted(name) and name not in without:
             add(cluster)
     return cluster
 

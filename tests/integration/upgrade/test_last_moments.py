@@ -57,6 +57,13 @@ def test_a_resumed_run_drains_no_node_while_the_cluster_needs_it(start):
     assert places(lab)[100] == "pve1" and outdated(lab) == ["pve1"]
 
 
+def test_no_node_starts_during_a_backup_on_another_one(start):
+    lab = start(**SMALL | {"nodes": NODES | {"pve1": {"release": "9.2"}, "pve2": {}}})
+    steps.back_up(lab, 100)
+    assert "accept_checks=backups" in Job(lab, backup_timeout="1m").run().error
+    assert outdated(lab) == ["pve2"]
+
+
 def test_a_container_that_fails_its_command_after_the_move_stops_the_upgrade(start):
     lab = start(**SMALL | {"guests": {200: VM | {"type": "ct"}}})
     stopped = Job(lab, **POLICY, before_drain=lambda *_given: set_failing(lab, 200, "serves")).run()

@@ -209,7 +209,7 @@ class Journey(Run):
 
     def _failure_of_recovery(self):
         try:
-            self._recover(powered_off=[SOURCE])
+            self._recover(powered_off=[SOURCE], accept=["mixed-times"])
         except Failed as failure:
             self._say(f"[failed] {failure}")
             return " ".join(str(failure).split())

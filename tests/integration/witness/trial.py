@@ -12,6 +12,7 @@ from unittest import mock
 
 from tests.helpers.inprocess import Killed, LabClock
 from tests.helpers.lab_host import LabHost
+from tests.helpers.uneven import DIFFERENCES
 from tests.helpers.wire import connected, scratch
 from tests.integration.witness import goals
 from tests.integration.witness.branches import branch, leave
@@ -33,7 +34,8 @@ class Trial:
 
     def __init__(self, scene, wanted, show=False):
         self.scene, self.wanted, self.show = scene, wanted, show
-        self.world = World(scene.cluster)
+        # Rows are named by the writes on exactly this cluster.
+        self.world = World(scene.cluster, without=DIFFERENCES)
         self.lab, self.cluster = self.world.lab, self.world.cluster
         self.judge = Judge(self.world, settings(self.cluster), scene.command == "upgrade", scene.wished)
         self.controller = self.moments = self.moment = self.fault = self.victim = None

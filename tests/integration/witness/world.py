@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """A lab and all that happens on it besides the collection, so that it can happen again without the collection."""
 
-import copy
 import re
 from contextlib import suppress
 from dataclasses import replace
@@ -27,9 +26,9 @@ _PLAIN_REQUEST = re.compile(
 class World:
     """:ivar marks: the guest of each text that was written to a disk. :ivar history: time, deed and its arguments."""
 
-    def __init__(self, layout):
-        self.layout = layout
-        self.lab = Lab.from_dict(copy.deepcopy(layout))
+    def __init__(self, layout, without=()):
+        self.layout, self.without = layout, without
+        self.lab = Lab.from_dict(layout, without)
         self.cluster = self.lab.cluster
         self.marks, self.history = {}, []
         self.is_disturbed = False
@@ -71,7 +70,7 @@ class World:
 
         :param but: a deed to leave out. :param with_shutdowns: whether guests without HA are shut down there too.
         """
-        other = World(self.layout)
+        other = World(self.layout, self.without)
         for time, deed, arguments in self.history:
             other.lab.advance(max(0.0, time - other.lab.now))
             if deed is not but and (with_shutdowns or deed is not World.shut_down_for_work):
