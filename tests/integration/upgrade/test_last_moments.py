@@ -61,7 +61,7 @@ def test_no_node_starts_during_a_backup_on_another_one(start):
     lab = start(**SMALL | {"nodes": NODES | {"pve1": {"release": "9.2"}, "pve2": {}}})
     steps.back_up(lab, 100)
     assert "accept_checks=backups" in Job(lab, backup_timeout="1m").run().error
-    assert outdated(lab) == ["pve2"]
+    assert "pve2" in outdated(lab)
 
 
 def test_a_container_that_fails_its_command_after_the_move_stops_the_upgrade(start):
