@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The ordinary differences of real clusters. The cluster of a test gets each one that its description leaves open.
 
-The marker ``plain_cluster`` leaves some or all of them out, and so does the variable ``PLAIN_CLUSTER``.
+The marker ``plain_cluster`` leaves some or all of them out, and so does the variable ``PLAIN_CLUSTER``. Pytest and the
+sweeps of ``tests.integration`` set it. Without it, a script that borrows these helpers gets what it describes.
 """
 
 import copy
@@ -41,7 +42,7 @@ def with_domain(hosts):
 
 
 def _is_wanted(difference):
-    return difference not in os.environ.get(VARIABLE, "").split()
+    return VARIABLE in os.environ and difference not in os.environ[VARIABLE].split()
 
 
 def _settings(cluster, node):
