@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.api.errors import NodeUnreachable
+from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked, NodeUnreachable
 from ansible_collections.pve.mobility.plugins.module_utils.execution.executor.batch import migrate_one
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import MoveRequest
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import move_disk
@@ -87,8 +87,13 @@ def test_no_single_answer_ends_other_long_work(start: Any, work: Any, first: int
     used = LabSession(lab := start())
     work(lab, used)
     for number in range(first, used.sent, step):
-        lab = start()
-        work(lab, failing(lab, number))
+        lab, refusal = start(), ""
+        try:
+            work(lab, failing(lab, number))
+        except Blocked as error:
+            refusal = error.message
+        # Only before the migration, a check that could not be made refuses it.
+        assert not refusal or ("storages could not be read" in refusal and lab.cluster.guest(101).node == "pve1")
 
 
 # ---------------------------------------------------------------- each request once

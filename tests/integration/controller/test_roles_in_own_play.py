@@ -11,6 +11,8 @@ from tests.helpers.harness import HUNG, controller, running_lab
 from tests.helpers.ready import run
 from tests.integration.api.site import Site, ok
 
+pytestmark = pytest.mark.plain_cluster("names")
+
 CLUSTER = {
     "node_defaults": {"release": "9.1", "upgrade": "9.2", "boot": "20s"},
     "nodes": ["pve1", "pve2", "pve3"],
@@ -23,8 +25,6 @@ NOT_PVE3 = {"when": "inventory_hostname != 'pve3'"}
 OBJECTS = [{"fail": {"msg": "{{ 'own hook' | upper }}"}}]
 JSON_CALLBACK = """
 from ansible.plugins.callback import CallbackBase
-
-pytestmark = pytest.mark.plain_cluster("names")
 class CallbackModule(CallbackBase):
     CALLBACK_VERSION, CALLBACK_TYPE, CALLBACK_NAME = 2.0, "stdout", "json"
     def v2_playbook_on_stats(self, stats):

@@ -198,6 +198,7 @@ def test_guests_return_to_a_node_that_is_restored(site):
 @pytest.mark.parametrize(
     "playbook", [EXAMPLE / "site.yml", CHECKOUT / "tests/releases/2.0.0/site.yml"], ids=["now", "2.0.0"]
 )
+@pytest.mark.plain_cluster("disks")
 def test_a_managed_guest_leaves_ceph_with_a_failover(tmp_path, playbook):
     cluster = trio("db", ha=True, disk="ceph:1G", replicate=[])
     cluster["storages"]["ceph"] = {"type": "rbd", "pool": "vms", "content": "images"}

@@ -15,7 +15,7 @@ from tests.helpers.two_clusters import MAPS, shipped
 
 
 @pytest.mark.always
-@pytest.mark.plain_cluster("disks")
+@pytest.mark.plain_cluster("backups", "disks")
 def test_one_guest_moves_and_one_fails_between_clusters_with_the_same_node_names(tmp_path):
     there = {"nodes": ["pve1"], "guests": {}, "backup_jobs": {}}
     guests = {vmid: {"node": "pve1", "memory": "1G", "disk": "tank:1G"} for vmid in (100, 101)}

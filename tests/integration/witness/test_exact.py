@@ -81,7 +81,12 @@ PLANTED = {
     "nothing": ("execution/drain/drain.py", "", "", ""),
     "a changed message": ("execution/drain/result.py", '} migrated"', '} sent"', "[- migrated-]{+ sent+}"),
     "a lost warning": ("execution/drain/drain.py", "+= describe_borrowed(work.record)", "+= []", "gone: result warn"),
-    "a dropped parameter": ("execution/move/start.py", 'params["bwlimit"] = request.bwlimit', "pass", "[- bwlimit="),
+    "a dropped parameter": (
+        "execution/move/start.py",
+        'params["bwlimit"] = working_limit(request.bwlimit)',
+        "pass",
+        "[- bwlimit=",
+    ),
 }
 
 
