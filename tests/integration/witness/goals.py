@@ -47,13 +47,18 @@ def disks_on(storage, cluster):
 def replicated_to(node, cluster):
     for vmid, entry in cluster.fs.vmlist.items():
         # A job that a recovery holds copies nothing, and must stay.
-        working = [job for job in jobs(cluster).values() if job.guest == vmid and not job.disabled]
+        working = [job for job in jobs(cluster).values() if job.guest == vmid and _is_working(job)]
         targets = {job.target for job in working} - {entry.node}
         if targets != {node} - {entry.node}:
             yield vmid, f"has jobs to {sorted(targets)}"
         for disk in disks(cluster, vmid):
             if cluster.storages.find(disk.volid, node) is None:
                 yield vmid, f"has no replica on {node}"
+
+
+def _is_working(job):
+    """A job that is marked for removal sends nothing, and goes when its nodes are online."""
+    return not job.disabled and not job.removal
 
 
 def laid_out(vmid, cluster, *, node, storage, replicas):

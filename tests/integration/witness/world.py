@@ -19,7 +19,7 @@ _BREAKS = {"fail": "it broke"}
 _TASKS = {"qmmigrate": "qmigrate", "qmmove_disk": "qmmove", "vzmove_volume": "move_volume"}
 _PLAIN_REQUEST = re.compile(
     r"(POST|DELETE) .*/(migrate|relocate|move_disk|move_volume|schedule_now|replication(/[\d-]+)?)"
-    r"|PUT /nodes/\w+/maintenance"
+    r"|PUT /nodes/\w+/maintenance|PUT /cluster/ha/rules/replicas-vm-\d+"
 )
 
 
