@@ -188,9 +188,6 @@ def tried(seed: int, count: int) -> Iterator[Refusal]:
                 lab = Lab.from_dict(CLUSTER)
                 lab.advance(30.0)
             options = spoilt(dice, known[name].get("options", {"api_timeout": {"type": "str"}}), GOOD.get(name, {}))
-            if name == "variables":
-                # Only the collection's own playbooks name their role.
-                options.pop("role", None)
             if "pve.mobility.api" in known[name]["extends_documentation_fragment"]:
                 options |= {**ACCESS, "api_host": list(lab.cluster.nodes)}
             steps = itertools.count()

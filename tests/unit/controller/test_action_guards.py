@@ -16,6 +16,7 @@ from ansible_collections.pve.mobility.plugins.plugin_utils.action import ROLES, 
 from ansible_collections.pve.mobility.plugins.plugin_utils.cluster_access.choice import Way, choose
 from ansible_collections.pve.mobility.plugins.plugin_utils.cluster_access.said import Said
 from ansible_collections.pve.mobility.plugins.plugin_utils.role_entries import RoleEntry, note_entry, read_entry
+from tests.helpers.worker import run_task
 
 from .site import TOKEN
 
@@ -58,3 +59,8 @@ def test_an_action_does_no_work_with_an_ansible_that_lacks_a_part(site):
     with mock.patch.object(ActionBase, "_remote_expand_user", property()):
         result = action._result()
     assert (result["failed"], "has no _remote_expand_user" in result["msg"]) == (True, True)
+
+
+def test_the_variables_of_an_unknown_role_are_refused():
+    result = run_task("variables", {"role": "drain_nodes"})
+    assert result["failure"]["kind"] == "invalid" and "Did you mean drain_node?" in result["msg"]
