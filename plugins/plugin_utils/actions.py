@@ -5,19 +5,14 @@
 from __future__ import annotations
 
 from functools import partial
-from importlib import import_module
 from types import ModuleType
 from typing import Any
 
 from ..module_utils.execution.power import left_off
 from ..module_utils.surface import Work
-from .action import MODULES
 from .inventory_action import InventoryAction
 from .node_host import host_of
 from .run_marks import read_note, write_note
-
-# Ansible loads actions before it forks, so each worker finds most of the collection imported.
-import_module(f"{MODULES}.migrate")
 
 
 class ApiAction(InventoryAction):
