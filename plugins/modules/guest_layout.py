@@ -24,7 +24,7 @@ description:
     module changes no guest.
 notes:
   - "Privileges: C(VM.Audit), C(Datastore.Audit), and those of its steps. The features C(everyday) and C(ha) have all."
-  - A container restarts when it migrates.
+  - A container restarts when it migrates. The task fails if a guest that ran before its steps is off afterwards.
   - A guest that shares its HA rule with others leaves that rule just before it gets its own, because Proxmox VE allows
     only one. From then on, its rule is changed in place.
   - If a guest has its layout, this costs five requests, plus one each for HA, for O(allow_stop) and for each replica.
@@ -35,7 +35,7 @@ extends_documentation_fragment:
 attributes:
   diff_mode:
     details:
-      - Shows the layout before and after, and the steps with their data and downtime.
+      - Shows the layout and the settings of its jobs before and after, and the steps with their data and downtime.
 options:
   guest:
     description: ID (VMID) of the guest, or its name if that is unique in the cluster.

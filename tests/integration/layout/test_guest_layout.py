@@ -4,10 +4,14 @@
 
 import pytest
 
-from tests.helpers.by_token import failing, fails, sh, succeeds
+from pve_lab.handout import variables
+from tests.helpers.by_token import failing, fails, sh, succeeds, task
 from tests.helpers.client import Lab
+from tests.helpers.harness import running_lab
 from tests.helpers.wire import scratch
-from tests.integration.layout.wishes import place_of, rule_nodes
+from tests.helpers.worker import run_task
+from tests.integration.guest_faults import crash
+from tests.integration.layout.wishes import after_each_write, place_of, rule_nodes
 
 pytestmark = pytest.mark.plain_cluster("disks")
 
@@ -189,3 +193,41 @@ def test_a_disk_that_no_job_may_copy_is_named():
     disk = lab.get("/nodes/pve1/qemu/100/config")["scsi1"]
     lab.put("/nodes/pve1/qemu/100/config", {"scsi1": disk.replace("replicate=0", "replicate=1")})
     assert succeeds(lab, "guest_layout", **wish)["replicas"] == ["pve2"]
+
+
+def test_the_plan_and_the_diff_show_the_settings_of_jobs():
+    lab = cluster(REPLICATED, ha=False)
+    wish = {"guest": "db", "replicas": ["pve2", "pve3"], "schedule": "*/5", "rate": "100"}
+    plan = succeeds(lab, "guest_layout", check=True, **wish)
+    assert "*/15, no limit → */5, 100 MB/s" in plan["steps"][0]["what"]
+    assert plan["diff"]["before"]["replicas"] == {"pve2": "*/15, no limit"}
+    assert plan["diff"]["after"]["replicas"] == {"pve2": "*/5, 100 MB/s", "pve3": "*/5, 100 MB/s"}
+    assert succeeds(lab, "guest_layout", **wish)["diff"] == plan["diff"]
+
+
+def test_a_refused_step_reports_no_loss_that_a_later_one_makes_up_for():
+    result = task(cluster(ON_CEPH | {"snapshots": ["before"]}), "guest_layout", **TO_ZFS)
+    assert [found["id"] for found in result["findings"]] == ["disk-snapshots"]
+
+
+@pytest.mark.main_path
+def test_an_advised_option_works_in_the_module_that_is_named_with_it():
+    with running_lab({"nodes": ["pve1"], "guests": {100: {"disk": "shared:1G", "snapshots": ["a"]}}}, speed=50) as lab:
+        wish = {"guest": "100", "storage": "local-zfs"}
+        login = variables(lab.info) | {"pve_api_token_secret": lab.info["token_secret"]}
+        refusal = run_task("guest_layout", wish, variables=login)["msg"]
+        assert "(delete: false)" in refusal and "take that step with pve.mobility.move_disk" in refusal
+        assert run_task("move_disk", wish | {"disk": "all", "delete": False}, variables=login)["changed"]
+        assert run_task("guest_layout", wish, variables=login)["disks"] == {"scsi0": "local-zfs"}
+
+
+@pytest.mark.parametrize("by_owner", [False, True])
+def test_a_guest_that_stops_during_the_last_step_fails_the_task_unless_its_owner_has_stopped_it(by_owner):
+    lab = cluster(REPLICATED, ha=False)
+    stops = [lambda: crash(lab, lab.cluster.nodes["pve1"], 100)]
+    if by_owner:
+        stops = [lambda: lab.post("/nodes/pve1/qemu/100/status/stop")]
+    with after_each_write(lab, lambda: stops and stops.pop()()):
+        result = task(lab, "guest_layout", guest="db", replicas=["pve2", "pve3"])
+    assert result["changed"] and bool(result.get("failed")) is not by_owner
+    assert "100 db" in (result["warnings"][-1] if by_owner else result["msg"])

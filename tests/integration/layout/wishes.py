@@ -199,6 +199,8 @@ def judge(case, tries_failover=True):
             wrong.append(f"--check said {predicted.get('msg', predicted['changed'])}, not {result.get('msg', 'ok')}")
         if result.get("failed"):
             return result["msg"], [*wrong, *[f"it has written before: {result['msg']}"] * bool(rules)]
+        if predicted.get("diff") != result["diff"]:
+            wrong.append(f"--check showed {predicted.get('diff')}, not {result['diff']}")
         wrong += unfulfilled(case, lab, before)
         shares_rule = had_rule and rule_of_other
         if had_rule and rules[-1:] != [None] and rules.count(None) > bool(shares_rule):

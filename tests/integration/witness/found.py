@@ -65,6 +65,7 @@ FOUND = (
     "return-maintenance/sh:maintenance-off/target-power/nobody",
     "drain-mode/sh:maintenance-on/reboot/nobody",
     "apply/post:pve1.200.migrate/reboot/nobody",
+    "guest_layout-new-node/delete:replication.101-1/target-corosync/nobody",
 )
 
 DRAWN = {

@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field, replace
 
 from ...api import read
-from ...api.errors import ApiError, Invalid, NodeUnreachable, TaskFailed
+from ...api.errors import ApiError, Invalid, MobilityError, NodeUnreachable, TaskFailed
 from ...api.session import Session
 from ...checks import disks, ha_recovery, space
 from ...checks.afterwards import new_findings
@@ -39,7 +39,7 @@ from ...model.moves.volume_transfer import Route
 from ...model.replication.jobs import ReplicationJob
 from ...model.state import ClusterState
 from ...model.verdicts.replica import Evidence, Replica, replicated_disks
-from ...planning.layout.outlook import JudgedStep, cost_of_copies
+from ...planning.layout.outlook import JudgedStep, cost_of_copies, describe_settings
 from ...planning.layout.rule import plan_rule_change
 from ...planning.layout.steps import LayoutStep, Operation
 from ...planning.placement.cost import Cost, expected_cost
@@ -122,7 +122,11 @@ class Rehearsal:
         has_failover = _would_survive(start)
         for step in self.plan.steps:
             is_exposed = has_failover and not _would_survive(self.own_state)
-            judged = judges[step.action](step, has_failover)
+            try:
+                judged = judges[step.action](step, has_failover)
+            except MobilityError as error:
+                drop_interim_findings(error, self.guest)
+                raise
             exposed_s = judged.cost.seconds if is_exposed else judged.exposed_s
             self.steps.append(replace(judged, exposed_s=exposed_s))
         self.findings = [found for found in self.findings if found.id not in _ABOUT_PROTECTION]
@@ -277,7 +281,7 @@ class Rehearsal:
         jobs += [replace(job, removing="full") for job in todo.superfluous if todo.missing_for_removal(job, "full")]
         self.state = with_guest(self.state, replace(self.own_state, replication_jobs=tuple(jobs)))
         is_idle = request.present and not todo.changes and not step.retries and all(map(todo.proven, todo.wanted))
-        return JudgedStep(step, guest.node, cost, changes=not is_idle)
+        return JudgedStep(step, guest.node, cost, changes=not is_idle, settings=describe_settings(todo.changes))
 
     def _set_rule(self, step: LayoutStep, _has_failover: bool) -> JudgedStep:
         state, guest = self.state, self.guest
@@ -303,6 +307,13 @@ def rehearse(session: Session, request: LayoutRequest, plan: LayoutPlan, *, star
     rehearsal = Rehearsal(session, request, plan, state=with_guest_started(state, plan.guest.vmid) if starts else state)
     rehearsal.judge()
     return rehearsal
+
+
+def drop_interim_findings(error: MobilityError, guest: Guest) -> None:
+    """Take the guest's failover out of the findings of a failed step. That has judged it as if no step followed."""
+    if findings := error.details.get("findings"):
+        interim = (FAILOVER_LOST.id, guest.vmid)
+        error.details["findings"] = [found for found in findings if (found["id"], found.get("guest")) != interim]
 
 
 def _read_state(session: Session, plan: LayoutPlan) -> ClusterState:

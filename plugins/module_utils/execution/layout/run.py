@@ -8,6 +8,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from ...api import read
 from ...api.errors import Conflict, MobilityError, TaskFailed
 from ...api.session import Session
 from ...checks.finding import Finding
@@ -15,12 +16,15 @@ from ...checks.layout import check_rule_fits_replicas
 from ...common.quantity import join_with_and
 from ...model.cluster.resources import Guest
 from ...model.state import ClusterState
+from ...model.verdicts.final_state import GuestStart
 from ...planning.layout.outlook import JudgedStep
 from ...planning.layout.rule import node_rule_of, plan_rule_change
 from ...planning.layout.steps import LayoutStep, Operation
+from ...planning.replication.replica_set import describe_job
 from ...work.report import Report, Row
 from ..changes import warnings_of
 from ..executor.migrate import ChosenGuests, migrate
+from ..guest.closing import add_closing_look_to_error, close_run, failed_guest_error
 from ..locate import find_guest, read_resources
 from ..move.in_progress import find_move
 from ..replication import job
@@ -29,7 +33,7 @@ from ..storage import move_disk
 from ..storage.shutdown import plan_pending_restart
 from .earlier_work import await_moves, find_starting_migration, require_no_unfinished_work
 from .read import LayoutPlan, read_plan
-from .rehearsal import rehearse
+from .rehearsal import Rehearsal, drop_interim_findings, rehearse
 from .request import LayoutRequest
 
 Result = dict[str, Any]
@@ -94,9 +98,7 @@ class _LayoutRun:
             self.warnings += rehearsal.warnings
             self._report_on_jobs(plan, rehearsal.steps)
             return self._values(plan, rehearsal.own_state, rehearsal.steps, rehearsal.findings)
-        for number, judged in enumerate(rehearsal.steps):
-            self._take_or_explain(plan, judged, rehearsal.steps[number + 1 :])
-        return self._values(plan, self._read_end(), rehearsal.steps, rehearsal.findings)
+        return self._take_all(plan, rehearsal)
 
     def _read_plan(self) -> LayoutPlan:
         """Read the guest and plan its steps, after a migration that is in progress."""
@@ -140,6 +142,28 @@ class _LayoutRun:
 
     # ------------------------------------------------ steps
 
+    def _take_all(self, plan: LayoutPlan, rehearsal: Rehearsal) -> Result:
+        """Take the steps. Those of jobs and rules do not look whether the guest runs, so the end does."""
+        start = GuestStart(plan.guest, ran=read.refreshed_guest(self.session, plan.guest).status == "running")
+        try:
+            for number, judged in enumerate(rehearsal.steps):
+                self._take_or_explain(plan, judged, rehearsal.steps[number + 1 :])
+            state = self._read_end()
+        except MobilityError as error:
+            self.session.written.warnings += self.warnings
+            # A failed move has looked at the guest itself.
+            if "status" not in error.details:
+                add_closing_look_to_error(self.session, error, replace(start, arrived=False))
+            raise
+
+        ends, notes = close_run(self.session, [start])
+        end = ends[plan.guest.vmid]
+        self.warnings += end.warnings
+        result = self._values(plan, state, rehearsal.steps, rehearsal.findings)
+        if end.failed:
+            raise failed_guest_error(end, {**result, **end.facts}, notes)
+        return result
+
     def _take_or_explain(self, plan: LayoutPlan, judged: JudgedStep, later: list[JudgedStep]) -> None:
         try:
             self._take(plan, judged)
@@ -147,7 +171,7 @@ class _LayoutRun:
             if later:
                 left = "; ".join(item.what for item in later)
                 error.message += f" These steps are left for the next run: {left}."
-            self.session.written.warnings += self.warnings
+            drop_interim_findings(error, plan.guest)
             raise
 
     def _take(self, plan: LayoutPlan, judged: JudgedStep) -> None:
@@ -202,17 +226,20 @@ class _LayoutRun:
         return end.state
 
     def _values(self, plan: LayoutPlan, end: ClusterState, steps: list[JudgedStep], findings: list[Finding]) -> Result:
-        before, after = _describe(plan.state), _describe(end)
         changing = [judged for judged in steps if judged.changes]
         guest = plan.guest
         return {
             "changed": self.changed,
             "guest": {"vmid": guest.vmid, "type": guest.type, "name": guest.name},
-            **after,
+            **_describe(end),
             "steps": [judged.as_dict() for judged in changing],
             "findings": [found.as_dict() for found in findings],
             "warnings": list(dict.fromkeys(self.warnings)),
-            "diff": {"before": before, "after": after, "prepared": "\n".join(judged.line for judged in changing)},
+            "diff": {
+                "before": _describe_with_jobs(plan.state),
+                "after": _describe_with_jobs(end),
+                "prepared": "\n".join(judged.line for judged in changing),
+            },
         }
 
 
@@ -226,3 +253,10 @@ def _describe(state: ClusterState) -> Result:
         "replicas": sorted(state.replicas_of(guest)),
         "ha_nodes": sorted(rule.nodes) if rule is not None and rule.positive else [],
     }
+
+
+def _describe_with_jobs(state: ClusterState) -> Result:
+    """Return that layout with the settings of the job for each replica."""
+    layout = _describe(state)
+    jobs = {job.target: describe_job(job) for job in state.replication_jobs}
+    return layout | {"replicas": {node: jobs[node] for node in layout["replicas"]}}

@@ -108,6 +108,11 @@ class GuestEnd:
         return [Loss(self.guest.vmid, RUNNING, self.sentence)] if self.end is End.DOWN else []
 
     @property
+    def warnings(self) -> list[str]:
+        """What others have done to the guest during the run."""
+        return [f"{self.sentence}."] if self.end is End.BY_OTHERS else []
+
+    @property
     def command(self) -> str:
         """The command that starts the guest on its node if it is down; otherwise empty.
 
@@ -124,10 +129,9 @@ class GuestEnd:
 
     def added_to(self, row: Mapping[str, Any]) -> dict[str, Any]:
         """Return the guest's result row, extended with its final state, losses and warnings."""
-        warnings = [f"{self.sentence}."] if self.end is End.BY_OTHERS else []
         lists = {
             "lost": [*row.get("lost", ()), *serialize(self.lost)],
-            "warnings": [*row.get("warnings", ()), *warnings],
+            "warnings": [*row.get("warnings", ()), *self.warnings],
         }
         return {**row, **self.facts, **lists}
 

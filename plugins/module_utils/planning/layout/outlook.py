@@ -4,8 +4,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import dataclass, field
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from ...common.quantity import format_duration, format_size, join_with_and, singular_or_plural
@@ -16,6 +16,7 @@ from ...model.state import ClusterState
 from ...model.verdicts.replica import replicated_disks
 from ..placement.cost import Cost
 from ..placement.estimate import Rates
+from ..replication.replica_set import JobChange, describe_job
 from .steps import LayoutStep, Operation
 
 _UNTIL_A_RUN_S = 60.0
@@ -29,6 +30,7 @@ class JudgedStep:
     :ivar node: where the guest is before the step.
     :ivar exposed_s: how long HA cannot recover the guest during this step, although it could at the start.
     :ivar changes: whether the step changes something. Otherwise it only waits for jobs, or reports on them.
+    :ivar settings: the schedule and rate that the step gives its jobs, in words.
     """
 
     step: LayoutStep
@@ -36,6 +38,7 @@ class JudgedStep:
     cost: Cost = field(default_factory=Cost)
     exposed_s: float = 0.0
     changes: bool = True
+    settings: str = ""
 
     @property
     def what(self) -> str:
@@ -48,7 +51,8 @@ class JudgedStep:
             case Operation.MIGRATE:
                 return f"migrate from {self.node} to {nodes}" + (f", onto {step.storage}" if step.storage else "")
             case Operation.REPLICATE:
-                return f"run the failing replication to {nodes}" if step.retries else f"replicate to {nodes}"
+                what = f"run the failing replication to {nodes}" if step.retries else f"replicate to {nodes}"
+                return f"{what} ({self.settings})" if self.settings else what
             case Operation.REMOVE_REPLICAS:
                 return f"delete the {singular_or_plural(step.nodes, 'replica', 'replicas')} on {nodes}"
         return f"restrict HA to {nodes}" if step.nodes else "remove its HA rule"
@@ -74,6 +78,16 @@ class JudgedStep:
             "downtime_s": round(self.cost.downtime_s),
             "no_failover_s": round(self.exposed_s),
         }
+
+
+def describe_settings(changes: Iterable[JobChange]) -> str:
+    """Return the settings of the jobs that are created, and the old and new ones of those that change."""
+    texts = []
+    for change in changes:
+        if change.after is not None:
+            jobs = filter(None, (change.before, change.after))
+            texts.append(" → ".join(describe_job(replace(job, comment=None)) for job in jobs))
+    return "; ".join(dict.fromkeys(texts))
 
 
 def cost_of_copies(state: ClusterState, guest: Guest, jobs: Sequence[ReplicationJob]) -> Cost:
