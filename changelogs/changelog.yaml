@@ -2729,6 +2729,9 @@ releases:
       - rolling_upgrade - names the Python package charset-normalizer before any change
         if it is missing, as with Ubuntu's ``python3-requests``. Upgrades failed with
         "The plan is no longer in the journal". Run ``pip install charset-normalizer``.
+      - rolling_upgrade, upgrade_plan - a node in ``last`` comes last even if it runs an
+        older version. It was rebooted first. The guests of newer nodes may not be able
+        to migrate to it, so read the plan. To upgrade it first, take it out of ``last``.
       - rolling_upgrade, drain - a guest's uptime no longer counts as its boot time
         and downtime if the first look at it is slow.
       - 'zfs_storage, drain_storage - in a play for ``GROUP[0]``, the roles fail for

@@ -68,7 +68,7 @@ options:
     elements: str
     default: []
   last:
-    description: Nodes to upgrade last, along with the HA master and the node whose API is in use.
+    description: Nodes to upgrade after all others, even if they run an older version.
     type: list
     elements: str
     default: []

@@ -164,6 +164,7 @@ def test_a_failed_batch_writes_its_report_and_ends_the_play(tmp_path):
 
 
 @pytest.mark.long
+@pytest.mark.plain_cluster("versions")
 def test_without_serial_each_upgraded_node_is_changed_and_the_summary_comes_last(tmp_path):
     with site_in(tmp_path, nodes={"pve1": {"release": "9.2"}, "pve2": {}, "pve3": {}}) as site:
         said = ok(run(site, serial=0, pre_tasks=[], post_tasks=[]))

@@ -59,6 +59,15 @@ def test_order_and_last_hold():
     assert found[:2] == [["pve9"], ["pve2"]] and "pve3" in found[2] and "pve4" in found[-1]
 
 
+@pytest.mark.parametrize("parallel", [1, AUTO])
+def test_last_holds_for_a_node_that_has_missed_an_update(parallel):
+    state = cluster(9)
+    facts = tuple(replace(node, version="9.2.1") if node.name == "pve4" else node for node in state.node_facts)
+    state = replace(state, node_facts=facts)
+    assert rounds(state, parallel_nodes=parallel)[0] == ["pve4"]
+    assert "pve4" in rounds(state, parallel_nodes=parallel, last=("pve4",))[-1]
+
+
 def test_installations_in_place_have_rounds_too():
     assert list(map(len, rounds(cluster(7), needs=dict.fromkeys(NAMES[:7], NodeNeeds(reboot=False))))) == [1, 2, 2, 2]
 

@@ -2,8 +2,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Chooses the order of nodes so that few guests have to move twice.
 
-Older nodes come first, so that guests always find a node that is not older. Among nodes of the same release those come
-first whose guests can then go to nodes that are done; the HA master and the API host in use come last.
+Unless the user says otherwise, older nodes come first, so that guests always find a node that is not older. Among nodes
+of the same release those come first whose guests can then go to nodes that are done; the HA master and the API host in
+use come last.
 """
 
 from __future__ import annotations
@@ -96,12 +97,11 @@ def candidate_orders(
     """
     names = sorted(worked, key=natural_sort_key)
     weights = _order_weights(names, found, safe)
-    rank = {name: index for index, name in enumerate(policy.order)}
     # The work of the HA master and of the API host has to move when they restart.
     master = state.ha.master if state.ha is not None else None
     last = {name: index for index, name in enumerate((master, state.local, *policy.last))}
     classes: dict[int, Class] = {
-        index: (rank.get(name, len(rank)), known[name], last.get(name, -1)) for index, name in enumerate(names)
+        index: (policy.rank(name), known[name], last.get(name, -1)) for index, name in enumerate(names)
     }
     guests = {index: len(state.guests_on(name)) for index, name in enumerate(names)}
     memory = {index: _memory_load(state, name) for index, name in enumerate(names)}

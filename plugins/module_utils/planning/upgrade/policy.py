@@ -55,7 +55,7 @@ class UpgradePolicy(Policy):
 
     :ivar only: the only nodes to upgrade; None for all.
     :ivar order: nodes to begin with, in this order.
-    :ivar last: nodes that come last, such as the API host in use.
+    :ivar last: nodes that come after all others.
     :ivar goal: version of pve-manager that nodes are brought to, ``9.2.11``; None when it is not known.
     :ivar needs: what was found out about each node, by name.
     :ivar restart: seconds for upgrading and restarting a node.
@@ -85,6 +85,12 @@ class UpgradePolicy(Policy):
     def of(cls, policy: Policy) -> UpgradePolicy:
         """Return the policy, with the defaults of an upgrade for what it does not say."""
         return cls(**{item.name: getattr(policy, item.name) for item in fields(policy)})
+
+    def rank(self, node: str) -> int:
+        """Return the place that ``order`` and ``last`` give a node. It outweighs the node's version."""
+        if node in self.order:
+            return self.order.index(node)
+        return len(self.order) + 1 if node in self.last else len(self.order)
 
     def installs_packages_on(self, node: str) -> bool:
         """Return whether packages are installed on the node; otherwise it is only restarted."""

@@ -98,10 +98,7 @@ class RoundRules:
         :param refused: nodes that cannot join, with the reason.
         :param grows: whether each node that is finished lets later rounds have one more.
         """
-        order, last = self.policy.order, self.policy.last
-        rank = {
-            name: (order.index(name) if name in order else len(order), versions[name], name in last) for name in pending
-        }
+        rank = {name: (self.policy.rank(name), versions[name]) for name in pending}
         conflicts: Counter[str] = Counter()
         for group in self.groups:
             if len(group) > 1 and group.issubset(pending):
