@@ -23,7 +23,8 @@ description:
   - After an interruption, run the same task again to resume. While a drain, an upgrade or a recovery is unfinished, the
     module changes no guest.
 notes:
-  - "Privileges: C(VM.Audit), C(Datastore.Audit), and those of its steps. The features C(everyday) and C(ha) have all."
+  - "Privileges: C(VM.Audit), C(Datastore.Audit), with HA C(Sys.Audit), and those of its steps. The features
+    C(everyday) and C(ha) have all."
   - A container restarts when it migrates. The task fails if a guest that ran before its steps is off afterwards.
   - A guest that shares its HA rule with others leaves that rule just before it gets its own, because Proxmox VE allows
     only one. From then on, its rule is changed in place.

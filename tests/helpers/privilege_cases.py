@@ -225,6 +225,12 @@ def cases(folder: Path) -> list[Case]:
             cluster={"guests": {103: CLUSTER["guests"][103] | {"ha": True}}},
         ),
         Case("guest_layout", {"guest": "102", "node": "pve1", "storage": "tank"}, DB | {"storage": ("tank",)}),
+        Case(
+            "guest_layout.ha",
+            {"guest": "102", "node": "pve1"},
+            DB | {"storage": ("tank",)},
+            cluster={"guests": {102: CLUSTER["guests"][102] | {"ha": True}}},
+        ),
         Case("replication_info", {}),
         Case("failover_info", {}),
         Case("failover_info.backups", {}),

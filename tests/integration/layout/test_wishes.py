@@ -8,7 +8,7 @@ from tests.helpers.inprocess import Killed
 from tests.helpers.wire import scratch
 from tests.integration.layout.wishes import ZFS, Case, after_each_write, draw, judge, place_of, rule_nodes, unfulfilled
 
-FOUND = (9, 113, 164, 188, 190, 732, 1425)
+FOUND = (9, 113, 164, 188, 190, 732, 1425, 20204)
 """The seeds that have found a fault."""
 
 

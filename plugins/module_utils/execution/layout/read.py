@@ -61,17 +61,14 @@ def read_plan(session: Session, seen: Resources, name: str, wish: Wish) -> Layou
 
     config = read.config(session, guest)
     jobs = tuple(read_jobs(session, guest, online=True).values())
-    # The rule of a guest that HA ignores for now will count again.
-    needs_rules = guest.hastate is not None and (
-        jobs or wish.replicas is not None or wish.node not in (None, guest.node)
-    )
     state = ClusterState(
         nodes=seen.nodes,
         guests=(guest,),
         guest_configs=(config,),
         storages=tuple(read.storages(session)),
         replication_jobs=jobs,
-        ha_rules=read.ha_rules(session) if needs_rules else (),
+        # The rule of a guest that HA ignores for now will count again.
+        ha_rules=read.ha_rules(session) if guest.hastate is not None else (),
     )
     layout = layout_of(wish, state, guest)
     _require_possible(state, guest, config, layout)

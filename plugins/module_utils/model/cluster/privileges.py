@@ -220,6 +220,7 @@ USES: tuple[Use, ...] = (
     Use("replication_policy", "ha", "with ``ha`` other than ``ignore``", needs=(CLUSTER,)),
     Use("replication_policy", "ha_create", "with ``ha: create``", needs=(Need("Sys.Console", "/"),)),
     Use("guest_layout", when="besides those of its steps", needs=(SEE, Need("Datastore.Audit", STORAGE))),
+    Use("guest_layout", "ha", "the guest is HA-managed", needs=(CLUSTER,)),
     Use("drain", needs=(*_SIGHT, Need("VM.Migrate", GUEST)), like=("cluster_info",)),
     Use("drain", "target_storage", "disks get another storage ID, by ``target_storage`` or ``pinned: auto``", needs=(
         Need("VM.Config.Disk", GUEST),
@@ -318,7 +319,7 @@ _ZFS_INFO = ("zfs_storage_info", "zfs_storage_info.recent")
 FEATURES: dict[str, tuple[str, ...]] = {
     "audit": (
         "cluster_info", "preflight", "upgrade_plan", "failover_info", "replication_info", "status_info",
-        "export_info", "drift_info", "guest_layout", "pools.read",
+        "export_info", "drift_info", "guest_layout", "guest_layout.ha", "pools.read",
         *_FOLLOW, *_READY, *_ZFS_INFO, *_NETWORK_INFO,
     ),
     "migrate": (*_MOVE, "cluster_info"),
