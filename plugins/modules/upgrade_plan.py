@@ -68,7 +68,7 @@ options:
     elements: str
     default: []
   last:
-    description: Nodes to upgrade after all others, even if they run an older version.
+    description: Nodes to upgrade last. One comes earlier if it needs no reboot, or other nodes' guests need it.
     type: list
     elements: str
     default: []

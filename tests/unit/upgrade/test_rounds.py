@@ -68,6 +68,15 @@ def test_last_holds_for_a_node_that_has_missed_an_update(parallel):
     assert "pve4" in rounds(state, parallel_nodes=parallel, last=("pve4",))[-1]
 
 
+def test_order_and_last_hold_without_reboots():
+    needs = dict.fromkeys(NAMES[:3], NodeNeeds(reboot=False))
+    assert rounds(cluster(3), needs=needs, parallel_nodes=1, order=("pve3",), last=("pve1",)) == [
+        ["pve3"],
+        ["pve2"],
+        ["pve1"],
+    ]
+
+
 def test_installations_in_place_have_rounds_too():
     assert list(map(len, rounds(cluster(7), needs=dict.fromkeys(NAMES[:7], NodeNeeds(reboot=False))))) == [1, 2, 2, 2]
 

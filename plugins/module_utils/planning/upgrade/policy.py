@@ -55,7 +55,7 @@ class UpgradePolicy(Policy):
 
     :ivar only: the only nodes to upgrade; None for all.
     :ivar order: nodes to begin with, in this order.
-    :ivar last: nodes that come after all others.
+    :ivar last: nodes that come after all others, unless the guests of those have to wait for them.
     :ivar goal: version of pve-manager that nodes are brought to, ``9.2.11``; None when it is not known.
     :ivar needs: what was found out about each node, by name.
     :ivar restart: seconds for upgrading and restarting a node.

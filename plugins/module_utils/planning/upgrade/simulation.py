@@ -96,7 +96,7 @@ class UpgradeSimulation:
         :param order: nodes that restart.
         :param installs: nodes that are upgraded in place, which costs no move.
         """
-        waiting = list(installs)
+        waiting = sorted(installs, key=self.policy.rank)
         while waiting:
             nodes, why = self._choose_round_nodes(waiting, StepKind.INSTALL, {})
             self._add_round(nodes, StepKind.INSTALL, why)
