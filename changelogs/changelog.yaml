@@ -2710,6 +2710,9 @@ releases:
         its page cache after ``wait=false``, or after a run was killed. ``follow``
         or the next migration, drain or upgrade makes the drop, and ``status`` names
         it until then. Give ``follow`` the inventory with SSH that ``migrate`` has.
+      - move_disk, drain_storage - fail if a guest has crashed after its disks have moved,
+        also if it was migrated before the task. That was taken for a shutdown by the guest
+        itself. Start the guest as the message says.
       - playbooks migrate and move_disk - obey ``-e on_timeout``, which they ignored.
         Omit ``on_timeout=cancel`` if a move should continue after ``move_timeout``.
       - replication_job, replication_policy - on Proxmox VE 8.4, report a missing
@@ -2730,8 +2733,8 @@ releases:
         if it is missing, as with Ubuntu's ``python3-requests``. Upgrades failed with
         "The plan is no longer in the journal". Run ``pip install charset-normalizer``.
       - rolling_upgrade, upgrade_plan - a node in ``last`` comes last even if it runs an
-        older version. It was rebooted first. The guests of newer nodes may not be able
-        to migrate to it, so read the plan. To upgrade it first, take it out of ``last``.
+        older version, unless the guests of other nodes need it first. It was rebooted
+        first. ``order`` and ``last`` also hold among the nodes that need no reboot.
       - rolling_upgrade, drain - a guest's uptime no longer counts as its boot time
         and downtime if the first look at it is slow.
       - 'zfs_storage, drain_storage - in a play for ``GROUP[0]``, the roles fail for

@@ -123,7 +123,7 @@ def failed_after_move_finding(guest: Guest) -> Finding:
         remedy += _unlock_advice(guest)
     return warn(
         "guest-failed",
-        f"{guest.label} is {state} on {guest.node} since its migration",
+        f"{guest.label} is {state} on {guest.node} since a task worked on it",
         remedy,
         guest=guest.vmid,
         node=guest.node,

@@ -135,6 +135,15 @@ def test_a_guest_that_halts_while_disks_move_is_named(module, options, number):
     assert (100, "guest-failed") in [(row["guest"], row["id"]) for row in run(lab, "status_info")["left_behind"]]
 
 
+def test_an_earlier_migration_excuses_no_crash_after_a_disk_move():
+    lab = alive({100: {"node": "pve2", "disk": "nas:2G"}, 101: {"node": "pve1", "disk": "nas:2G"}})
+    run(lab, "migrate", guest="100", target="pve1")
+    lab.advance(600)
+    when_started(lab, "qmmove", 2, crash)
+    result = run(lab, "drain_storage", storage="nas", targets=["tank"], parallel=1)
+    assert "100 vm100 ran before, and is off on pve1" in result["msg"]
+
+
 def test_a_drain_that_runs_out_of_time_looks_too(start):
     lab = start(guests=GUESTS)
     after_first_arrival(lab, io_error)

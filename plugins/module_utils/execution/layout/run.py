@@ -144,7 +144,9 @@ class _LayoutRun:
 
     def _take_all(self, plan: LayoutPlan, rehearsal: Rehearsal) -> Result:
         """Take the steps. Those of jobs and rules do not look whether the guest runs, so the end does."""
-        start = GuestStart(plan.guest, ran=read.refreshed_guest(self.session, plan.guest).status == "running")
+        # The list of guests is from before the checks, and may not show a recent start.
+        ran = plan.guest.status == "running" or read.refreshed_guest(self.session, plan.guest).status == "running"
+        start = GuestStart(plan.guest, ran=ran, must_last=True)
         try:
             for number, judged in enumerate(rehearsal.steps):
                 self._take_or_explain(plan, judged, rehearsal.steps[number + 1 :])

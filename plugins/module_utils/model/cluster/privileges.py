@@ -219,7 +219,11 @@ USES: tuple[Use, ...] = (
     )),
     Use("replication_policy", "ha", "with ``ha`` other than ``ignore``", needs=(CLUSTER,)),
     Use("replication_policy", "ha_create", "with ``ha: create``", needs=(Need("Sys.Console", "/"),)),
-    Use("guest_layout", when="besides those of its steps", needs=(SEE, Need("Datastore.Audit", STORAGE))),
+    Use("guest_layout", when="besides those of its steps", needs=(
+        SEE,
+        Need("Datastore.Audit", STORAGE),
+        _optional_need("Sys.Audit", "/nodes/{node}", "a guest that others stop meanwhile counts as failed"),
+    )),
     Use("guest_layout", "ha", "the guest is HA-managed", needs=(CLUSTER,)),
     Use("drain", needs=(*_SIGHT, Need("VM.Migrate", GUEST)), like=("cluster_info",)),
     Use("drain", "target_storage", "disks get another storage ID, by ``target_storage`` or ``pinned: auto``", needs=(

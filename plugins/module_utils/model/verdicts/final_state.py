@@ -38,7 +38,8 @@ class GuestStart:
     :ivar move_failed: whether the guest's move was seen to fail, so that HA is about to start the guest again if it is
         off.
     :ivar left_off: whether the run has shut the guest down, and could not start it. That shutdown excuses nothing.
-    :ivar must_last: whether it is not enough that the guest has survived its move, as in an upgrade.
+    :ivar must_last: whether it is not enough that the guest has survived its last migration. In an upgrade or a
+        disk move, the work on it goes on after that.
     """
 
     guest: Guest
