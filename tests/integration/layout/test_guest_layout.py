@@ -199,7 +199,7 @@ def test_the_plan_and_the_diff_show_the_settings_of_jobs():
     lab = cluster(REPLICATED, ha=False)
     wish = {"guest": "db", "replicas": ["pve2", "pve3"], "schedule": "*/5", "rate": "100"}
     plan = succeeds(lab, "guest_layout", check=True, **wish)
-    assert "*/15, no limit → */5, 100 MB/s" in plan["steps"][0]["what"]
+    assert plan["steps"][0]["what"] == "replicate to pve2 (*/15, no limit → */5, 100 MB/s) and pve3 (*/5, 100 MB/s)"
     assert plan["diff"]["before"]["replicas"] == {"pve2": "*/15, no limit"}
     assert plan["diff"]["after"]["replicas"] == {"pve2": "*/5, 100 MB/s", "pve3": "*/5, 100 MB/s"}
     assert succeeds(lab, "guest_layout", **wish)["diff"] == plan["diff"]
@@ -223,7 +223,10 @@ def test_an_advised_option_works_in_the_module_that_is_named_with_it():
 
 @pytest.mark.parametrize("by_owner", [False, True])
 def test_a_guest_that_stops_during_the_last_step_fails_the_task_unless_its_owner_has_stopped_it(by_owner):
-    lab = cluster(REPLICATED, ha=False)
+    lab = cluster({"disk": "tank:1G", "node": "pve2", "replicate": ["pve1"]}, ha=False)
+    # That it has survived an earlier migration excuses nothing.
+    succeeds(lab, "migrate", guest="db", target="pve1")
+    lab.advance(600)
     stops = [lambda: crash(lab, lab.cluster.nodes["pve1"], 100)]
     if by_owner:
         stops = [lambda: lab.post("/nodes/pve1/qemu/100/status/stop")]
@@ -231,3 +234,16 @@ def test_a_guest_that_stops_during_the_last_step_fails_the_task_unless_its_owner
         result = task(lab, "guest_layout", guest="db", replicas=["pve2", "pve3"])
     assert result["changed"] and bool(result.get("failed")) is not by_owner
     assert "100 db" in (result["warnings"][-1] if by_owner else result["msg"])
+
+
+def test_a_job_that_stays_disabled_gets_its_settings_and_keeps_the_disks_where_they_are():
+    lab = cluster(REPLICATED, ha=False, fast=ZFS | {"pool": "fast"})
+    lab.put("/cluster/replication/100-0", {"disable": 1})
+    assert "would not get the moved disks" in fails(lab, "guest_layout", guest="db", storage="fast")
+    assert succeeds(lab, "guest_layout", guest="db", storage="fast", replicas=["pve2"])["disks"] == {"scsi0": "fast"}
+
+    lab.put("/cluster/replication/100-0", {"disable": 1})
+    sh(lab, "pve2", "zfs destroy -r fast/vm-100-disk-0")
+    succeeds(lab, "guest_layout", guest="db", schedule="*/5")
+    job = lab.get("/cluster/replication/100-0")
+    assert (job["schedule"], job["disable"]) == ("*/5", 1)

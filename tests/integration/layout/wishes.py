@@ -41,10 +41,13 @@ class Case:
     wish: dict
     login: dict
     offline: str = ""
+    disabled: bool = False
 
     def start(self):
         lab = Lab.from_dict(copy.deepcopy(self.cluster))
         lab.advance(90)
+        if self.disabled:
+            lab.put(f"/cluster/replication/{GUEST}-0", {"disable": 1})
         if self.offline:
             lab.cluster.power_off(lab.cluster.nodes[self.offline])
             lab.advance(240)
@@ -54,7 +57,7 @@ class Case:
         return task(lab, "guest_layout", guest=str(GUEST), **self.wish, **self.login, **options)
 
     def text(self):
-        head = f"# wish: {self.wish}; login: {self.login}; offline: {self.offline}\n"
+        head = f"# wish: {self.wish}; login: {self.login}; offline: {self.offline}; disabled: {self.disabled}\n"
         return head + yaml.safe_dump(self.cluster, default_flow_style=None, width=120)
 
 
@@ -89,7 +92,7 @@ def draw(seed):
     spare = [name for name in names[1:] if name != now["node"]]
     offline = rng.choice(spare) if len(names) == 4 and rng.random() < 0.15 else ""
     login = rng.choice(LOGINS) if release != "8.4" else {}
-    return Case(cluster, wish, login, offline)
+    return Case(cluster, wish, login, offline, disabled=bool(now["replicas"]) and rng.random() < 0.15)
 
 
 def _place(rng, names, storages, is_managed):

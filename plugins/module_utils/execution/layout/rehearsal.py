@@ -110,6 +110,7 @@ class Rehearsal:
     def judge(self) -> None:
         """:raises MobilityError: a step would be refused, or the end costs the guest its failover."""
         self._require_replicas_wanted_and_working()
+        self._require_jobs_for_moved_disks()
         self._require_nodes_online()
         start = self.own_state
         judges = {
@@ -149,6 +150,17 @@ class Rehearsal:
             is_needed = node in layout.holders and node not in removed and not replica.job.disabled
             if is_needed and replica.blocking and replica.job.fail_count:
                 raise TaskFailed(describe_failing_job(guest, replica), guest=guest.vmid, job=replica.job.id)
+
+    def _require_jobs_for_moved_disks(self) -> None:
+        """Behind a job that stays disabled, a replica would keep the old disks, and lack the new ones."""
+        if self.plan.layout.names_replicas or not any(step.disks for step in self.plan.steps):
+            return
+        for node, replica in self.plan.replicas.items():
+            if replica.job.disabled and node in self.plan.layout.holders:
+                raise Invalid(
+                    f"Job {replica.job.id} of {self.guest.label} is disabled, so {node} would not get the moved disks."
+                    " Name the nodes in replicas: their jobs are then enabled, and the others removed."
+                )
 
     def _require_nodes_online(self) -> None:
         """A replica on an offline node cannot be checked after a migration, and cannot replace another one."""

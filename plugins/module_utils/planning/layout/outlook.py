@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -30,7 +30,7 @@ class JudgedStep:
     :ivar node: where the guest is before the step.
     :ivar exposed_s: how long HA cannot recover the guest during this step, although it could at the start.
     :ivar changes: whether the step changes something. Otherwise it only waits for jobs, or reports on them.
-    :ivar settings: the schedule and rate that the step gives its jobs, in words.
+    :ivar settings: the schedule and rate that the step gives the job to each node, in words.
     """
 
     step: LayoutStep
@@ -38,12 +38,13 @@ class JudgedStep:
     cost: Cost = field(default_factory=Cost)
     exposed_s: float = 0.0
     changes: bool = True
-    settings: str = ""
+    settings: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def what(self) -> str:
         step = self.step
-        nodes = join_with_and(step.nodes) if step.nodes else ""
+        names = [f"{node} ({self.settings[node]})" if node in self.settings else node for node in step.nodes]
+        nodes = join_with_and(names) if names else ""
         match step.action:
             case Operation.MOVE_DISKS:
                 sources = singular_or_plural(step.disks, "its source", "their sources")
@@ -51,8 +52,7 @@ class JudgedStep:
             case Operation.MIGRATE:
                 return f"migrate from {self.node} to {nodes}" + (f", onto {step.storage}" if step.storage else "")
             case Operation.REPLICATE:
-                what = f"run the failing replication to {nodes}" if step.retries else f"replicate to {nodes}"
-                return f"{what} ({self.settings})" if self.settings else what
+                return f"run the failing replication to {nodes}" if step.retries else f"replicate to {nodes}"
             case Operation.REMOVE_REPLICAS:
                 return f"delete the {singular_or_plural(step.nodes, 'replica', 'replicas')} on {nodes}"
         return f"restrict HA to {nodes}" if step.nodes else "remove its HA rule"
@@ -80,14 +80,14 @@ class JudgedStep:
         }
 
 
-def describe_settings(changes: Iterable[JobChange]) -> str:
-    """Return the settings of the jobs that are created, and the old and new ones of those that change."""
-    texts = []
+def describe_settings(changes: Iterable[JobChange]) -> dict[str, str]:
+    """Return by target the settings of the jobs that are created, and the old and new ones of those that change."""
+    texts = {}
     for change in changes:
         if change.after is not None:
             jobs = filter(None, (change.before, change.after))
-            texts.append(" → ".join(describe_job(replace(job, comment=None)) for job in jobs))
-    return "; ".join(dict.fromkeys(texts))
+            texts[change.after.target] = " → ".join(describe_job(replace(job, comment=None)) for job in jobs)
+    return texts
 
 
 def cost_of_copies(state: ClusterState, guest: Guest, jobs: Sequence[ReplicationJob]) -> Cost:

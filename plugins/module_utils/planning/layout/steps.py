@@ -120,6 +120,11 @@ class _Order:
         return tuple(key for key, storage in self.disks.items() if self.layout.storage not in (None, storage))
 
     @property
+    def resting(self) -> set[str]:
+        """The targets of the jobs that stay disabled."""
+        return set() if self.layout.names_replicas else self.disabled & self.layout.holders
+
+    @property
     def migrates_first(self) -> bool:
         """Shared disks migrate for free, and a storage of the new node alone can only be reached from there."""
         return not self.local or (self.target is not None and not self.target.on(self.node))
@@ -137,7 +142,11 @@ class _Order:
         if not keys or target is None:
             return
         if not target.shared:
-            self._remove(self.jobs - self._jobs_to_keep_on(target))
+            kept = self._jobs_to_keep_on(target)
+            if self.local:
+                # Only a job that runs copies the moved disks, and deletes the old ones from its replica.
+                self._replicate((kept & self.disabled) - self.resting)
+            self._remove(self.jobs - kept)
         if self.layout.replicas and not self.local:
             self._restrict(self.layout.holders)
         copying = set() if target.shared else self.jobs - self.disabled
@@ -158,7 +167,7 @@ class _Order:
             local = {storage.id for storage in self.local}
             self.disks = {key: mapped if storage in local else storage for key, storage in self.disks.items()}
         elif self._migrates_to_a_replica():
-            self._replicate({node} - self.sound)
+            self._replicate({node} - self.sound - self.resting)
         else:
             self._remove(self.jobs)
         if self.jobs:
@@ -175,8 +184,7 @@ class _Order:
 
     def finish_replicas(self) -> None:
         replicas = self.layout.replicas
-        resting = set() if self.layout.names_replicas else self.disabled
-        self._replicate((replicas - self.sound - resting) | (replicas & self.outdated))
+        self._replicate((replicas - self.sound - self.resting) | (replicas & self.outdated))
         if replicas and self.layout.names_replicas:
             self._restrict(self.layout.holders)
         elif self.layout.names_replicas:
@@ -209,9 +217,10 @@ class _Order:
         if nodes:
             self.steps.append(LayoutStep(Operation.REPLICATE, _sorted(nodes), retries=retries))
             self.jobs.update(nodes)
-            self.sound.update(nodes)
+            running = set(nodes) - self.resting
+            self.sound.update(running)
             self.outdated.difference_update(nodes)
-            self.disabled.difference_update(nodes)
+            self.disabled.difference_update(running)
 
     def _remove(self, nodes: Iterable[str]) -> None:
         going = _sorted(nodes)
