@@ -141,13 +141,13 @@ _NO_CAUSE = re.compile(
 )
 """Log lines that are no cause: consequences of a failure at the other end of a pipe, and harmless lines."""
 _PROGRESS = re.compile(
-    r"[\d#]|volume '\S+' is|(?:guest|volumes) =>|\(\w+\) \S+ delete|all '\w+' jobs"
+    r"[\d#]|volume '\S+' is|(?:guest|volumes) =>|\(\w+\) (?:\S+ )?delete|all '\w+' jobs"
     r"|tunnel: (?:[<>-]|accept|request|done)"
     r"|(?:\S+\d: )?(?:copying|starting|found|full|incremental|send from|total|TIME|using|create|allocated|transferred"
     r"|Formatting|successfully|replicating|start|end|delete|shutdown|[Uu]se|task started|set|ssh tunnel|switching"
     r"|stopping|[Rr]emoving|Requesting|drive mirror|Cancelling|Complet\w+|Done|mirror-job|freeze|thaw|xbzrle|average"
     r"|auto-increased|Creating|Filesystem UUID|Superblock|update VM|extracting|adding source|sent|Number of|Total"
-    r"|File list|(?:Literal|Matched) data"
+    r"|File list|skipping guest filesystem freeze|(?:Literal|Matched) data"
     r"|migration (?:active|cachesize|downtime|speed|(?:status: )?completed))\b"
 )
 _ARGUMENTS = re.compile(r"(command '\S+) .*(?=' failed)")

@@ -218,6 +218,11 @@ def test_the_downtime_of_a_container_needs_its_start_and_a_steady_clock(last, do
 def test_a_broken_tunnel_is_not_the_cause_and_blank_lines_are_not_shown():
     lines = ["ERROR: writing to tunnel failed: broken pipe", " ", "ERROR: no luck"]
     assert failure_cause([lines[0], "progress", lines[2]], "aborted") == "no luck (log: progress)"
+    routine = [
+        "skipping guest filesystem freeze - disabled in VM options",
+        "(remote_finalize_local_job) delete stale replication snapshot '__replicate_100-1_1799419920__' on tank:vm-100",
+    ]
+    assert failure_cause([*routine, lines[2]], "aborted") == "no luck"
     assert tail(lines, 2) == [lines[0], lines[2]]
 
 
