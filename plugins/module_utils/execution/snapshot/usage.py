@@ -16,7 +16,7 @@ from ...api.errors import ApiError, NodeUnreachable
 from ...api.session import Session
 from ...common.propstring import parse_int
 from ...model.guests.guest_config import GuestConfig
-from ...model.storage.disk import Disk, volume_name
+from ...model.storage.disk import Disk, DiskKind, volume_name
 from ...model.storage.storage_types import ZFS
 from ...model.storage.storages import StorageStatus, accepted_disk_content
 from ...model.zfs.zfs_space import MOST_PER_BYTE
@@ -58,13 +58,14 @@ class UsageReading:
                     storage_type = types[row.storage]
                     least_free[storage_type] = min(row.avail, least_free.get(storage_type, math.inf))
         for config in configs:
-            disks = [disk for disk in config.disks if disk.storage in local and disk.attached]
+            on_local = (disk for disk in config.disks if disk.storage in local)
+            disks = [disk for disk in on_local if disk.attached or disk.kind is DiskKind.UNUSED]
             size = sum(disk.size or 0 for disk in disks)
             for disk in disks:
                 name = disk.storage or ""
                 most = size * MOST_PER_BYTE if types[name] == ZFS else size
-                has_no_limit = config.type == "lxc" and not disk.size
-                may_not_fit = has_no_limit or most > least_free.get(types[name], math.inf)
+                has_no_size = not disk.size and (config.type == "lxc" or disk.kind is DiskKind.UNUSED)
+                may_not_fit = has_no_size or most > least_free.get(types[name], math.inf)
                 if may_not_fit and self._cluster.rights.sees_volumes(name, config.vmid):
                     yield partial(self._read, config, disk)
 

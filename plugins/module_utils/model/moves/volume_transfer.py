@@ -107,7 +107,7 @@ class Route:
         """Return what the copy of a volume needs on the target."""
         storage, size = self.state.storage(volume.to), volume.full_copy
         if storage is not None and not size and volume.used and not volume.replica:
-            # A container's volume without a limit. Nothing but its data says how much it needs.
+            # An unused disk, or a container's volume without a limit. Only its data says how much it needs.
             return SpaceNeed.between(0, volume.used, volume.used)
         if storage is None or not size:
             return SpaceNeed(full=size)
