@@ -205,9 +205,30 @@ def test_the_plan_and_the_diff_show_the_settings_of_jobs():
     assert succeeds(lab, "guest_layout", **wish)["diff"] == plan["diff"]
 
 
-def test_a_refused_step_reports_no_loss_that_a_later_one_makes_up_for():
-    result = task(cluster(ON_CEPH | {"snapshots": ["before"]}), "guest_layout", **TO_ZFS)
+@pytest.mark.parametrize(
+    ("guest", "wish"), [(ON_CEPH, TO_ZFS), (REPLICATED, {"guest": "db", "storage": "ceph", "replicas": []})]
+)
+def test_a_refused_step_reports_no_loss_that_a_later_one_makes_up_for(guest, wish):
+    result = task(cluster(guest | {"snapshots": ["before"]}), "guest_layout", **wish)
     assert [found["id"] for found in result["findings"]] == ["disk-snapshots"]
+
+
+@pytest.mark.plain_cluster("backups")
+def test_a_replica_that_only_serves_the_migration_gets_no_warning():
+    result = succeeds(
+        cluster({"disk": "tank:1G"}, ha=False), "guest_layout", guest="db", node="pve2", replicas=["pve3"]
+    )
+    assert not result["warnings"] and not [found for found in result["findings"] if found["severity"] != "info"]
+
+
+@pytest.mark.parametrize(("used", "fits"), [("50G", True), ("99G", False)])
+def test_an_unused_disk_has_to_fit_on_the_new_node(used, fits):
+    lab = cluster({"disk": "tank:8G"}, ha=False, tank=ZFS | {"pool": "tank", "per_node": {"pve2": {"used": used}}})
+    succeeds(lab, "move_disk", guest="db", disk="scsi0", storage="ceph")
+    findings = succeeds(lab, "migrate", check=True, guest="db", target="pve2")["findings"]
+    assert ("space-unsure" in [found["id"] for found in findings]) is not fits
+    (succeeds if fits else fails)(lab, "guest_layout", guest="db", node="pve2")
+    assert place_of(lab)[0] == ("pve2" if fits else "pve1")
 
 
 @pytest.mark.main_path

@@ -7,13 +7,14 @@ Each step gets the checks of its operation. Only the failover is judged once, be
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field, replace
+from typing import Any
 
 from ...api import read
 from ...api.errors import ApiError, Invalid, MobilityError, NodeUnreachable, TaskFailed
 from ...api.session import Session
-from ...checks import disks, ha_recovery, space
+from ...checks import backup, disks, ha_recovery, space
 from ...checks.afterwards import new_findings
 from ...checks.effects import RULE_IS_WRITTEN
 from ...checks.failover import FAILOVER_LOST, check_failover_kept, copied_replicas, nodes_with_disks
@@ -68,6 +69,7 @@ _ABOUT_PROTECTION = frozenset(
     kind.id
     for kind in (
         FAILOVER_LOST,
+        backup.NO_BACKUP,
         disks.REPLICA_LOST,
         disks.REPLICATION,
         ha_recovery.LOCAL_DISK,
@@ -322,10 +324,14 @@ def rehearse(session: Session, request: LayoutRequest, plan: LayoutPlan, *, star
 
 
 def drop_interim_findings(error: MobilityError, guest: Guest) -> None:
-    """Take the guest's failover out of the findings of a failed step. That has judged it as if no step followed."""
+    """Take out of a failed step's findings what it has judged as if no step followed, unless that has refused it."""
+
+    def is_interim(found: Mapping[str, Any]) -> bool:
+        may_refuse = found["severity"] == Severity.BLOCK.value and found["id"] != FAILOVER_LOST.id
+        return found["id"] in _ABOUT_PROTECTION and found.get("guest") == guest.vmid and not may_refuse
+
     if findings := error.details.get("findings"):
-        interim = (FAILOVER_LOST.id, guest.vmid)
-        error.details["findings"] = [found for found in findings if (found["id"], found.get("guest")) != interim]
+        error.details["findings"] = [found for found in findings if not is_interim(found)]
 
 
 def _read_state(session: Session, plan: LayoutPlan) -> ClusterState:
