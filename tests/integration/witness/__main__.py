@@ -132,7 +132,7 @@ def run_and_compare(options, collections):
         if outcome.verdict == WRONG or not options.quiet:
             print(outcome, flush=True)
         for kept in releases:
-            lines, entries = compare(outcome, kept.get(name), kept.release)
+            lines, entries = compare(outcome, kept.get(name), kept.release, is_checkout=not options.checkout)
             print("".join(f"DIFFERS {line}\n" for line in lines), end="", flush=True)
             different[kept.release] += bool(lines)
             intended.update(f"{entry}, beside {kept.release}" for entry in entries)

@@ -136,13 +136,17 @@ def _fits(entry, task):
     return task.command in entry["commands"] and entry.get("options", {}).items() <= task.options.items()
 
 
-def compare(ours, theirs, release):
-    """Return a line for each difference that is not intended, and the names of the entries that cover the others."""
+def compare(ours, theirs, release, is_checkout=True):
+    """Return a line for each difference that is not intended, and the names of the entries that cover the others.
+
+    :param is_checkout: whether the checkout has played ``ours``. What it intends excuses no other commit.
+    """
     if theirs is None:
         return [f"{ours.name}: {release} has not played it"], set()
     lines, used = [], set()
+    entries = intended() if is_checkout else {}
     for difference in {str(found): found for found in differences(ours, theirs)}.values():
-        names = [name for name, entry in intended().items() if is_allowed_by(entry, difference, ours, theirs, release)]
+        names = [name for name, entry in entries.items() if is_allowed_by(entry, difference, ours, theirs, release)]
         used.update(names[:1])
         if not names:
             lines.append(f"{ours.name} beside {release}: {difference}")

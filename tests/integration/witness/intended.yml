@@ -18,7 +18,7 @@ other nodes show whether a login that fails is the only one:
   page: if a failed read or login could hide
   kinds: [logins, warnings]
   commands: [migrate, move_disk, preflight, replication_job]
-  shows: logs in to|more of 'Checks that need the shell of'
+  shows: logs in to .*, not \[.+\]|more of 'Checks that need the shell of'
   at_most: 5
 
 these logins take their timeouts:

@@ -9,6 +9,7 @@ import sys
 from functools import cache
 from pathlib import Path
 
+from tests.helpers.uneven import VARIABLE
 from tests.integration.witness.outcome import Outcome
 from tools.area import CHECKOUT
 
@@ -24,7 +25,7 @@ COMMITS = {
 }
 LAST = list(COMMITS)[-1]
 KEPT = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "pve.mobility/witness")
-_HELPERS = ("as_user", "by_token", "client", "inprocess", "lab_host", "session", "wire", "worker")
+_HELPERS = ("as_user", "by_token", "client", "inprocess", "lab_host", "session", "uneven", "wire", "worker")
 _STAGE = (
     "lab/pve_lab/**/*.py",
     "tests/integration/witness/*.py",
@@ -74,7 +75,8 @@ def _start(release, arguments, output):
 def _checksum_of_stage():
     files = sorted(file for pattern in _STAGE for file in CHECKOUT.glob(pattern))
     sources = (file.read_bytes() for file in files if not any(map(file.match, _OFF_STAGE)))
-    return hashlib.sha256(b"".join(sources)).hexdigest()[:12]
+    plain = str(os.environ.get(VARIABLE, "all").split()).encode()
+    return hashlib.sha256(plain + b"".join(sources)).hexdigest()[:12]
 
 
 def _file_of(folder, name):

@@ -32,6 +32,7 @@ def test_the_table_shows_the_faults_of_release_1_6():
         assert any(fnmatchcase(name, f"{pattern}:") and f"{kind}: " in why for name, why in wrong), output
 
 
+@pytest.mark.plain_cluster
 def test_drawn_clusters_show_the_faults_of_release_1_7():
     for (number, work), kind in DRAWN.items():
         if kind:
