@@ -83,7 +83,9 @@ def test_a_ca_without_key_usage_is_trusted_whatever_the_python(way: dict[str, An
     with running_lab(cluster, state=tmp_path) as old:
         with pytest.raises(ssl.SSLCertVerificationError, match="key usage"):
             connect_strictly(old)
-        assert version({**way, "api_host": old.info["hosts"], "ca_path": old.info["ca"]}) == "9.2.10"
+        assert (
+            version({**way, "api_host": old.info["hosts"], "ca_path": old.info["ca"]}) == old.api("/version")["version"]
+        )
 
 
 @pytest.mark.parametrize("bundle", ["", *BUNDLES])

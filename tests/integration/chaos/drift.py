@@ -88,7 +88,7 @@ def one(seed):
 
 def _break_placement(lab, dice, wanted):
     """Return two guests that a new rule keeps apart, and that share a node."""
-    shared = world.on(lab, "ceph")
+    shared = world.on_shared_storage(lab)
     if len(shared) < 2 or dice.random() < 0.4:
         return None
     first, second = dice.sample(shared, 2)

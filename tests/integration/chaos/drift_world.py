@@ -211,10 +211,15 @@ def on(lab, storage):
     return [vmid for vmid, entry in lab.cluster.fs.vmlist.items() if f" {storage}:" in lab.cluster.fs.read(entry.path)]
 
 
+def on_shared_storage(lab):
+    """Return the guests that can migrate to any node."""
+    return [vmid for vmid in on(lab, "ceph") if not datasets(lab, vmid)]
+
+
 def legal_move(lab, dice):
     vmid = dice.choice(sorted(lab.cluster.fs.vmlist))
     targets = [job["target"] for name, job in jobs(lab).items() if name.startswith(f"{vmid}-")]
-    if vmid in on(lab, "ceph"):
+    if vmid in on_shared_storage(lab):
         targets = [name for name in lab.cluster.nodes if name != node_of(lab, vmid)]
     if targets:
         move(lab, vmid, dice.choice(targets))

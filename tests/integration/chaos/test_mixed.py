@@ -42,7 +42,7 @@ def test_a_replicated_guest_goes_back_the_way_it_came():
     play.lab.advance(20)
     for node, target in (("pve1", "pve2"), ("pve2", "pve3")):
         assert play.module("drain", node=node, to=[target])["empty"]
-    left = play.module("drain", node="pve1", state="returned")["left"]
+    left = play.module("drain", node="pve1", state="returned")["failure"]["left"]
     assert {row["vmid"] for row in left} == {mixed.DB, mixed.MAIL}
     assert "finish or abandon the drain of pve2 first" in left[0]["why"]
     for node in ("pve2", "pve1"):

@@ -24,6 +24,9 @@ CLUSTER: dict[str, Any] = {
 }
 
 
+pytestmark = pytest.mark.plain_cluster("versions")
+
+
 @pytest.fixture(scope="module")
 def twins() -> Iterator[tuple[Lab, Lab]]:
     with ExitStack() as stack:

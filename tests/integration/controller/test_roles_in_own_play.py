@@ -314,6 +314,7 @@ def test_standard_output_stays_json(site):
     assert "Draining pve1" in done.stderr
 
 
+@pytest.mark.plain_cluster("backups")
 def test_the_standards_do_without_a_node_that_is_off_or_refuse_before_the_first_write(tmp_path):
     storages = {"tank": {"type": "zfspool", "pool": "tank", "nodes": ["pve1", "pve2"]}}
     cluster = CLUSTER | {"storages": storages, "zfs_pools": {"tank": {"size": "1T"}}, "guests": {}}

@@ -102,7 +102,14 @@ def test_the_other_commands_of_the_readme(tmp_path, login):
         user = User(lab, tmp_path, login)
         said = [user.type(command) for command in others]
         assert "pve1 is empty" in said[-1]
-        user.type(f"{others[-1]} -e state=returned")
+        back = f"{others[-1]} -e state=returned"
+        if login != "ssh":
+            # Only a shell can drop the page cache that a replicated container has left.
+            with pytest.raises(AssertionError, match=r"201 proxy1 cannot return .* set accept=zfs-stale-pages"):
+                user.type(back)
+            back += " -e accept=zfs-stale-pages"
+        user.type(back)
+        assert 201 in [row["vmid"] for row in lab.api("/nodes/pve1/lxc")]
         assert lab.api("/nodes/pve1/qemu") and "mail" in [row["name"] for row in lab.api("/nodes/pve2/qemu")]
 
 
