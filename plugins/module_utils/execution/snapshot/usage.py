@@ -51,12 +51,7 @@ class UsageReading:
         ]
         types = {item.id: item.type for item in storages}
         local = {item.id for item in storages if not item.shared}
-        least_free: dict[str, float] = {}
-        for rows in statuses.values():
-            for row in rows:
-                if row.active and row.storage in types:
-                    storage_type = types[row.storage]
-                    least_free[storage_type] = min(row.avail, least_free.get(storage_type, math.inf))
+        least_free = _least_free_by_type(statuses, types)
         for config in configs:
             on_local = (disk for disk in config.disks if disk.storage in local)
             disks = [disk for disk in on_local if disk.attached or disk.kind is DiskKind.UNUSED]
@@ -119,3 +114,14 @@ class UsageReading:
             return
         if used := parse_int(row or {}, "used"):
             self._used.setdefault(config.vmid, {})[disk.key] = used
+
+
+def _least_free_by_type(statuses: Mapping[str, Iterable[StorageStatus]], types: Mapping[str, str]) -> dict[str, float]:
+    """Return the free bytes of the fullest storage of each type, on any node."""
+    least_free: dict[str, float] = {}
+    for rows in statuses.values():
+        for row in rows:
+            if row.active and row.storage in types:
+                storage_type = types[row.storage]
+                least_free[storage_type] = min(row.avail, least_free.get(storage_type, math.inf))
+    return least_free
