@@ -3,6 +3,7 @@
 """How much of local volumes is used. One request each, so only for guests whose full size might not fit somewhere.
 
 Only ZFS and files have an answer: LVM-thin always reports 0. Only the shell of a node knows what ZFS reserves.
+An unused disk is always asked for, because the configuration lacks its size.
 """
 
 from __future__ import annotations
@@ -35,6 +36,7 @@ class UsageReading:
         self._reader, self._cluster = reader, cluster
         self._used: dict[int, dict[str, int]] = {}
         self._reserved: dict[int, dict[str, int]] = {}
+        self._sizes: dict[int, dict[str, int]] = {}
         self._silent: set[str] = set()
 
     def steps(
@@ -50,18 +52,16 @@ class UsageReading:
             if (item.type == ZFS or item.can.files) and accepted_disk_content(item.content)
         ]
         types = {item.id: item.type for item in storages}
-        local = {item.id for item in storages if not item.shared}
+        local = {item.id for item in self._cluster.storages if not item.shared}
         least_free = _least_free_by_type(statuses, types)
         for config in configs:
-            on_local = (disk for disk in config.disks if disk.storage in local)
-            disks = [disk for disk in on_local if disk.attached or disk.kind is DiskKind.UNUSED]
-            size = sum(disk.size or 0 for disk in disks)
-            for disk in disks:
-                name = disk.storage or ""
-                most = size * MOST_PER_BYTE if types[name] == ZFS else size
-                has_no_size = not disk.size and (config.type == "lxc" or disk.kind is DiskKind.UNUSED)
-                may_not_fit = has_no_size or most > least_free.get(types[name], math.inf)
-                if may_not_fit and self._cluster.rights.sees_volumes(name, config.vmid):
+            on_local = [disk for disk in config.disks if disk.storage in local]
+            unused = [disk for disk in on_local if disk.kind is DiskKind.UNUSED]
+            attached = [disk for disk in on_local if disk.attached and disk.storage in types]
+            # Beside a disk of unknown size, any other one may not fit.
+            doubtful = attached if unused else _may_not_fit(config, attached, types, least_free)
+            for disk in (*doubtful, *unused):
+                if self._cluster.rights.sees_volumes(disk.storage or "", config.vmid):
                     yield partial(self._read, config, disk)
 
     def ask_shells(
@@ -78,6 +78,7 @@ class UsageReading:
         """
         pools = {item.id: item.where for item in self._cluster.storages if item.type == ZFS}
         free = [row.avail for rows in statuses.values() for row in rows if row.active and row.storage in pools]
+        configs = map(self.with_usage, configs)
         vms = [config for config in configs if config.type == "qemu" and config.node not in self._reader.dead]
         sizes = {vm.vmid: sum(disk.size or 0 for disk in vm.disks if disk.storage in pools) for vm in vms}
         harmless = min(free, default=math.inf) / MOST_PER_BYTE
@@ -89,7 +90,7 @@ class UsageReading:
         zvols = read_zvols(session, {vm.node for vm in vms})
         for vm in vms:
             for disk in vm.disks:
-                if disk.storage not in pools or not disk.attached:
+                if disk.storage not in pools:
                     continue
                 space = zvols.get(vm.node, {}).get(f"{pools[disk.storage]}/{volume_name(disk.volid)}")
                 if space is not None:
@@ -97,7 +98,10 @@ class UsageReading:
                     self._used.setdefault(vm.vmid, {}).setdefault(disk.key, space.used)
 
     def with_usage(self, config: GuestConfig) -> GuestConfig:
-        """Return the configuration with the used and the reserved bytes that were read for its disks."""
+        """Return the configuration with the sizes, and the used and the reserved bytes, that were read."""
+        if sizes := self._sizes.get(config.vmid):
+            disks = (replace(disk, size=sizes.get(disk.key, disk.size)) for disk in config.disks)
+            config = replace(config, disks=tuple(disks))
         used = self._used.get(config.vmid)
         if not used:
             return config
@@ -112,6 +116,8 @@ class UsageReading:
             if isinstance(error, NodeUnreachable):
                 self._silent.add(config.node)
             return
+        if disk.kind is DiskKind.UNUSED and (size := parse_int(row or {}, "size")):
+            self._sizes.setdefault(config.vmid, {})[disk.key] = size
         if used := parse_int(row or {}, "used"):
             self._used.setdefault(config.vmid, {})[disk.key] = used
 
@@ -125,3 +131,16 @@ def _least_free_by_type(statuses: Mapping[str, Iterable[StorageStatus]], types: 
                 storage_type = types[row.storage]
                 least_free[storage_type] = min(row.avail, least_free.get(storage_type, math.inf))
     return least_free
+
+
+def _may_not_fit(
+    config: GuestConfig, disks: list[Disk], types: Mapping[str, str], least_free: Mapping[str, float]
+) -> Iterator[Disk]:
+    """Yield those of a guest's disks that have no limit, or whose type of storage may be too full for all of them."""
+    size = sum(disk.size or 0 for disk in disks)
+    for disk in disks:
+        storage_type = types[disk.storage or ""]
+        most = size * MOST_PER_BYTE if storage_type == ZFS else size
+        has_no_limit = config.type == "lxc" and not disk.size
+        if has_no_limit or most > least_free.get(storage_type, math.inf):
+            yield disk

@@ -107,7 +107,7 @@ class Route:
         """Return what the copy of a volume needs on the target."""
         storage, size = self.state.storage(volume.to), volume.full_copy
         if storage is not None and not size and volume.used and not volume.replica:
-            # An unused disk, or a container's volume without a limit. Only its data says how much it needs.
+            # A container's volume without a limit. Nothing but its data says how much it needs.
             return SpaceNeed.between(0, volume.used, volume.used)
         if storage is None or not size:
             return SpaceNeed(full=size)
@@ -143,7 +143,9 @@ class Route:
         return min(volume.full_copy, pool.used)
 
     def full_size(self, volume: VolumeTransfer) -> int:
-        """Return what plans set aside for a volume: its size, and more on a raidz."""
+        """Return what plans set aside for a volume: its size, and more on a raidz. An unused disk cannot grow."""
+        if volume.disk.kind is DiskKind.UNUSED:
+            return self.space(volume).most
         status = self.state.storage_on(volume.to, self.target)
         if status is None or not any(vdev.parity for vdev in status.layout):
             return volume.full_copy

@@ -49,7 +49,7 @@ class Disk:
     """One volume, medium or path in a guest's configuration.
 
     :ivar storage: the ID of the volume's storage; None for paths, physical drives and empty drives.
-    :ivar size: the size in bytes that the configuration states; None if it states none.
+    :ivar size: the size in bytes that the configuration states, or for an unused disk its storage; None if unknown.
     :ivar base: volume of the template that a linked clone needs.
     :ivar shared: whether the administrator has marked this bind mount or path as present on every node.
     :ivar options: the other properties, without what names the disk inside the guest.
