@@ -2706,9 +2706,11 @@ releases:
       - migrate, drain, rolling_upgrade, apply, remote_migrate - never send or advise
         a ``bwlimit`` above 2047 MiB/s, and lower a higher one. Proxmox VE lets such
         a limit overflow, so offline copies crawled.
-      - migrate, drain, rolling_upgrade - an unused disk on local ZFS or in a local file
-        counts against the space on the target, and may give ``space-unsure``. It counted as
-        empty, so the migration could fail, or fill the pool. Remove the disk, or free space.
+      - migrate, drain, rolling_upgrade - an unused local disk counts against the space on the
+        target. It counted as empty, so the migration could fail, or fill the pool. If a migration
+        is now refused, remove the disk, free space, or set the ``accept`` that the message names.
+      - replication_policy, apply - the HA rules for replicas can be written in a cluster that
+        is halfway from 8.4 to 9, and if they name a guest that has left HA. They keep their comments.
       - migrate, follow - the node that a replicated container has left also drops
         its page cache after ``wait=false``, or after a run was killed. ``follow``
         or the next migration, drain or upgrade makes the drop, and ``status`` names

@@ -128,7 +128,7 @@ class NotActivated(ApiError):
 
 
 class NotImplementedByRelease(ApiError):
-    """HTTP 501: this release does not have the method."""
+    """This release does not have the method (HTTP 501), or has replaced it, as HA groups with rules."""
 
     kind = "unsupported"
 
@@ -194,7 +194,7 @@ def error_from_answer(
         return _permission_error(answer)
     if status in (502, 504) or 595 <= status <= 599:
         return _unreachable_error(answer)
-    if status == 501:
+    if status == 501 or "ha groups have been migrated" in reason:
         return NotImplementedByRelease(f"This release of Proxmox VE does not support {method} {path}.", **answer.facts)
 
     if error := _error_of_busy_cluster(answer):

@@ -155,7 +155,7 @@ def _require_ha_rule_support(run: ApplyRun) -> None:
     """Check that the user may write HA rules, and that the cluster's release has them."""
     require_privileges(read_rights(run.session), HA_USES["create"], "to write HA rules")
     if read_ha(run.session).kind != "rule":
-        raise Unsupported("HA rules need Proxmox VE 9.0. Make an HA group of that name yourself.")
+        raise Unsupported("HA rules need Proxmox VE 9.0 on all nodes. Make an HA group of that name yourself.")
 
 
 def _require_possible(run: ApplyRun, found: FoundCluster, rule: PlacementRule) -> None:

@@ -31,53 +31,55 @@ class HaSettings:
 
 
 def read_ha(session: Session) -> HaSettings:
+    """Proxmox VE 9 takes no rule while any group is left, and that lasts until the last node has left 8.4."""
     resources = [parse_ha_resource(row) for row in session.get(RESOURCES) or ()]
     if not resources:
         return HaSettings()
     with ignoring(NotImplementedByRelease):
-        return HaSettings(resources, [parse_ha_rule(row) for row in session.get(RULES) or ()])
-    return HaSettings(resources, list(parse_groups_as_rules(session.get(GROUPS) or (), resources)), "group")
+        return HaSettings(resources, list(parse_groups_as_rules(session.get(GROUPS) or (), resources)), "group")
+    return HaSettings(resources, [parse_ha_rule(row) for row in session.get(RULES) or ()])
 
 
 def write_rules(session: Session, wanted: HaJudgement, ha: HaSettings) -> list[str]:
     """Create and change rules as proposed, and return their names. Rules of others are never changed."""
     if ha.kind == "rule":
-        _write_rules(session, wanted)
+        _write_rules(session, wanted, ha)
     else:
         _write_groups(session, wanted, ha)
     return [item.rule for item in wanted.proposals]
 
 
-def _write_rules(session: Session, wanted: HaJudgement) -> None:
+def _write_rules(session: Session, wanted: HaJudgement, ha: HaSettings) -> None:
+    # A rule may still name a guest that has left HA, but Proxmox VE does not take it back in a change.
+    managed = {resource.sid for resource in ha.resources}
     for name, rest in wanted.rest.items():
         # A resource can only be in one rule, so it leaves its former one first.
-        if rest:
-            session.put(f"{RULES}/{name}", {"type": NODES, "resources": ",".join(rest)})
+        if staying := [sid for sid in rest if sid in managed]:
+            session.put(f"{RULES}/{name}", {"type": NODES, "resources": ",".join(staying)})
         else:
             session.delete(f"{RULES}/{name}")
     for item in wanted.proposals:
         values = {
             "type": NODES,
-            "resources": ",".join(item.resources),
+            "resources": ",".join(sid for sid in item.resources if sid in managed),
             "nodes": ",".join(item.nodes),
             "strict": True,
-            "comment": _COMMENT,
         }
         if item.exists:
             session.put(f"{RULES}/{item.rule}", values)
         else:
-            session.post(RULES, {"rule": item.rule, **values})
+            session.post(RULES, {"rule": item.rule, "comment": _COMMENT, **values})
 
 
 def _write_groups(session: Session, wanted: HaJudgement, ha: HaSettings) -> None:
     """Put resources into a restricted group for each proposed rule. Empty groups stay."""
     members = {group.id: group.sids for group in ha.rules}
     for item in wanted.proposals:
-        values = {"nodes": ",".join(item.nodes), "restricted": True, "comment": _COMMENT}
+        values = {"nodes": ",".join(item.nodes), "restricted": True}
         if item.rule in members:
             session.put(f"{GROUPS}/{item.rule}", values)
         else:
-            session.post(GROUPS, {"group": item.rule, **values})
+            session.post(GROUPS, {"group": item.rule, "comment": _COMMENT, **values})
         for sid in item.added:
             session.put(f"{RESOURCES}/{sid}", {"group": item.rule})
     regrouped = {sid for item in wanted.proposals for sid in item.resources}

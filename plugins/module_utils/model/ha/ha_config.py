@@ -110,7 +110,7 @@ def parse_ha_rule(row: Mapping[str, Any]) -> HaRule:
         type=str(row.get("type", "")),
         sids=parse_list(row.get("resources")),
         positive=str(row.get("affinity") or "positive") == "positive",
-        nodes=_parse_priorities(row.get("nodes")),
+        nodes=parse_priorities(row.get("nodes")),
         strict=parse_bool(row.get("strict")),
         disabled=parse_bool(row.get("disable")),
         errors=tuple(_flatten_errors(errors)),
@@ -126,7 +126,7 @@ def parse_groups_as_rules(rows: Iterable[Mapping[str, Any]], resources: Iterable
             type="node-affinity",
             sids=tuple(sorted(members.get(str(row["group"]), ()))),
             positive=True,
-            nodes=_parse_priorities(row.get("nodes")),
+            nodes=parse_priorities(row.get("nodes")),
             strict=parse_bool(row.get("restricted")),
             group=True,
             failback=not parse_bool(row.get("nofailback")),
@@ -207,7 +207,7 @@ def allowed_nodes(rules: Iterable[HaRule], nodes: Iterable[str], *, failback: bo
     return allowed
 
 
-def _parse_priorities(value: Any) -> dict[str, int]:
+def parse_priorities(value: Any) -> dict[str, int]:
     """Parse a list of ``node:priority`` into priorities by node; the default is 0."""
     found = {}
     for word in parse_list(value):

@@ -30,6 +30,8 @@ def our_rule_of(state: ClusterState, guest: Guest) -> HaRule | None:
 def plan_rule_change(sid: str, nodes: Sequence[str], rules: Sequence[HaRule], *, as_group: bool) -> HaJudgement:
     """Return the writes that restrict a resource to these nodes; for no nodes, that take it out of its rule.
 
+    Nodes keep the priorities that the user has given them.
+
     :param as_group: whether the cluster has HA groups. A resource changes its group with one request.
     """
     by_id = {rule.id: rule for rule in rules}
@@ -38,16 +40,16 @@ def plan_rule_change(sid: str, nodes: Sequence[str], rules: Sequence[HaRule], *,
     rest = {present.id: [other for other in present.sids if other != sid]} if present is not None else {}
     if not nodes:
         return HaJudgement(rest=rest)
+    priorities = {node: present.nodes.get(node, 0) if present is not None else 0 for node in nodes}
+    ranked = [f"{node}:{priority}" if priority else node for node, priority in priorities.items()]
     if as_group:
-        name = free_rule_name(
-            replica_rule_name(nodes), lambda id: id not in by_id or set(by_id[id].nodes) == set(nodes)
-        )
+        name = free_rule_name(replica_rule_name(nodes), lambda id: id not in by_id or by_id[id].nodes == priorities)
         members = sorted({sid, *(by_id[name].sids if name in by_id else ())})
         rest.pop(name, None)
         return HaJudgement(
-            [RuleProposal(name, list(nodes), resources=members, added=[sid], exists=name in by_id)], rest=rest
+            [RuleProposal(name, ranked, resources=members, added=[sid], exists=name in by_id)], rest=rest
         )
     if present is not None and present.sids == (sid,):
-        return HaJudgement([RuleProposal(present.id, list(nodes), resources=[sid], added=[], exists=True)])
+        return HaJudgement([RuleProposal(present.id, ranked, resources=[sid], added=[], exists=True)])
     name = free_rule_name(FOR_REPLICAS + sid.replace(":", "-"), lambda id: id not in by_id)
-    return HaJudgement([RuleProposal(name, list(nodes), resources=[sid], added=[sid], exists=False)], rest=rest)
+    return HaJudgement([RuleProposal(name, ranked, resources=[sid], added=[sid], exists=False)], rest=rest)

@@ -16,7 +16,7 @@ from ...checks.effects import RULE_IS_WRITTEN
 from ...checks.ha_rules import RuleChange
 from ...common.propstring import natural_sort_key
 from ...common.quantity import singular_or_plural
-from ...model.ha.ha_config import FOR_REPLICAS, NODES, HaResource, HaRule
+from ...model.ha.ha_config import FOR_REPLICAS, NODES, HaResource, HaRule, parse_priorities
 
 LONGEST = 60
 
@@ -25,6 +25,7 @@ LONGEST = 60
 class RuleProposal:
     """A rule as it should be.
 
+    :ivar nodes: their names, as ``pve1:2`` if they have a priority.
     :ivar added: the resources that are not in the rule yet.
     :ivar exists: whether the rule exists already, and so has to be changed instead of created.
     """
@@ -36,7 +37,8 @@ class RuleProposal:
     exists: bool
 
     def as_rule(self) -> HaRule:
-        return HaRule(self.rule, NODES, tuple(self.resources), nodes=dict.fromkeys(self.nodes, 0), strict=True)
+        nodes = parse_priorities(",".join(self.nodes))
+        return HaRule(self.rule, NODES, tuple(self.resources), nodes=nodes, strict=True)
 
 
 @dataclass(frozen=True, slots=True)
