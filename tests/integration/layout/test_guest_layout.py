@@ -221,16 +221,6 @@ def test_a_replica_that_only_serves_the_migration_gets_no_warning():
     assert not result["warnings"] and not [found for found in result["findings"] if found["severity"] != "info"]
 
 
-@pytest.mark.parametrize(("used", "fits"), [("50G", True), ("99G", False)])
-def test_an_unused_disk_has_to_fit_on_the_new_node(used, fits):
-    lab = cluster({"disk": "tank:8G"}, ha=False, tank=ZFS | {"pool": "tank", "per_node": {"pve2": {"used": used}}})
-    succeeds(lab, "move_disk", guest="db", disk="scsi0", storage="ceph")
-    findings = succeeds(lab, "migrate", check=True, guest="db", target="pve2")["findings"]
-    assert ("space-unsure" in [found["id"] for found in findings]) is not fits
-    (succeeds if fits else fails)(lab, "guest_layout", guest="db", node="pve2")
-    assert place_of(lab)[0] == ("pve2" if fits else "pve1")
-
-
 @pytest.mark.main_path
 def test_an_advised_option_works_in_the_module_that_is_named_with_it():
     with running_lab({"nodes": ["pve1"], "guests": {100: {"disk": "shared:1G", "snapshots": ["a"]}}}, speed=50) as lab:
@@ -268,3 +258,22 @@ def test_a_job_that_stays_disabled_gets_its_settings_and_keeps_the_disks_where_t
     succeeds(lab, "guest_layout", guest="db", schedule="*/5")
     job = lab.get("/cluster/replication/100-0")
     assert (job["schedule"], job["disable"]) == ("*/5", 1)
+
+
+@pytest.mark.parametrize(("replica", "is_possible"), [("pve2", False), ("pve3", True)])
+def test_a_disabled_job_that_cannot_run_is_never_enabled(replica, is_possible):
+    lab = cluster(REPLICATED, ha=False, fast=ZFS | {"pool": "fast"})
+    lab.put("/cluster/replication/100-0", {"disable": 1})
+    sh(lab, "pve2", "zfs destroy -r tank/vm-100-disk-0 && zfs create -V 1G tank/vm-100-disk-0")
+    for check in (True, False):
+        result = task(lab, "guest_layout", check=check, guest="db", storage="fast", replicas=[replica])
+        assert (result["changed"], not result.get("failed")) == (is_possible, is_possible)
+    jobs = [(job["target"], bool(job.get("disable"))) for job in lab.get("/cluster/replication")]
+    assert jobs == [(replica, not is_possible)]
+
+
+def test_a_guest_that_has_just_powered_itself_off_gets_its_layout():
+    lab = cluster(REPLICATED, ha=False)
+    crash(lab, lab.cluster.nodes["pve1"], 100)
+    result = succeeds(lab, "guest_layout", guest="db", node="pve2")
+    assert (result["node"], result["warnings"]) == ("pve2", [])

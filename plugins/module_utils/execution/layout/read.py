@@ -110,5 +110,6 @@ def _read_replicas(session: Session, state: ClusterState, jobs: tuple[Replicatio
                 volumes[job.target, storage] = frozenset(volume_name(volume.volid) for volume in listed)
     with_volumes = replace(state, replica_evidence=ReplicaEvidence(volumes=volumes))
     verdicts = {job.id: judge_replica(with_volumes, job) for job in jobs}
-    verdicts |= read_verdicts(session, [id for id, found in verdicts.items() if found.broken or not found.proven])
+    doubtful = [id for id, found in verdicts.items() if found.broken or found.job.disabled or not found.proven]
+    verdicts |= read_verdicts(session, doubtful)
     return {replica.node: replica for replica in verdicts.values()}

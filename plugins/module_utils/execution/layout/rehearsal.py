@@ -149,8 +149,8 @@ class Rehearsal:
                 " later run knows them if this one is interrupted."
             )
         for node, replica in self.plan.replicas.items():
-            is_needed = node in layout.holders and node not in removed and not replica.job.disabled
-            if is_needed and replica.blocking and replica.job.fail_count:
+            runs = layout.names_replicas if replica.job.disabled else bool(replica.job.fail_count)
+            if runs and replica.blocking and node in layout.holders and node not in removed:
                 raise TaskFailed(describe_failing_job(guest, replica), guest=guest.vmid, job=replica.job.id)
 
     def _require_jobs_for_moved_disks(self) -> None:

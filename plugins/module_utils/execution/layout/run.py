@@ -88,6 +88,8 @@ class _LayoutRun:
             self.warnings += warnings_of(list(check_rule_fits_replicas(plan.state)))
             return self._values(plan, plan.state, [], [])
 
+        # The list of guests shows a start or a stop only after some seconds.
+        ran = not self.check and read.is_running(self.session, plan.guest)
         rehearsal = rehearse(self.session, self.request, plan, starts=starts and self.check)
         self.report.findings(found.as_dict() for found in rehearsal.findings)
         for judged in rehearsal.steps:
@@ -98,7 +100,7 @@ class _LayoutRun:
             self.warnings += rehearsal.warnings
             self._report_on_jobs(plan, rehearsal.steps)
             return self._values(plan, rehearsal.own_state, rehearsal.steps, rehearsal.findings)
-        return self._take_all(plan, rehearsal)
+        return self._take_all(plan, rehearsal, ran=ran)
 
     def _read_plan(self) -> LayoutPlan:
         """Read the guest and plan its steps, after a migration that is in progress."""
@@ -142,10 +144,8 @@ class _LayoutRun:
 
     # ------------------------------------------------ steps
 
-    def _take_all(self, plan: LayoutPlan, rehearsal: Rehearsal) -> Result:
+    def _take_all(self, plan: LayoutPlan, rehearsal: Rehearsal, *, ran: bool) -> Result:
         """Take the steps. Those of jobs and rules do not look whether the guest runs, so the end does."""
-        # The list of guests is from before the checks, and may not show a recent start.
-        ran = plan.guest.status == "running" or read.refreshed_guest(self.session, plan.guest).status == "running"
         start = GuestStart(plan.guest, ran=ran, must_last=True)
         try:
             for number, judged in enumerate(rehearsal.steps):

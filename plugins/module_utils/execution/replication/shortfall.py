@@ -35,7 +35,9 @@ def describe_failing_job(guest: Guest, replica: Replica) -> str:
     """Return the sentence about a job that keeps failing, with its cause and fix."""
     job = replica.job
     why = replica.failure.with_cure if replica.failure is not None else "its log could not be read."
-    how = f"waits for {job.target}" if job.waits_for_target else f"has failed {job.fail_count} times in a row"
+    how = f"has failed {job.fail_count} times in a row" if job.fail_count else "cannot run"
+    if job.waits_for_target:
+        how = f"waits for {job.target}"
     return f"Replication job {job.id} of {guest.label} to {job.target} {how}: {why}"
 
 
