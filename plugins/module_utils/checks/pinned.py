@@ -82,7 +82,7 @@ def no_target_finding(node: str, others: Iterable[Node]) -> Finding:
 
     :param others: the other nodes that were considered as targets.
     """
-    states = {item.name: "in maintenance" if item.online and not item.takes_guests else item.status for item in others}
+    states = {item.name: "in maintenance" if item.online else item.status for item in others}
     listed = ", ".join(f"{name} is {state}" for name, state in states.items())
     return NO_TARGET.found(
         f"no node can take guests from {node}: {listed or 'there is no other node'}", node=node, others=states

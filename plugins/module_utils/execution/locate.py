@@ -98,7 +98,7 @@ def find_guest(seen: Resources, wanted: str) -> Guest:
         raise NodeUnreachable(
             f"No guest with a known name is called {wanted}. {unknown} If it is one of them, use its VMID."
         )
-    hint = suggest_name(wanted, (guest.name for guest in seen.guests if guest.name))
+    hint = suggest_name(wanted, (guest.name for guest in seen.guests))
     new = [str(guest.vmid) for guest in seen.guests if guest.name in (f"VM {guest.vmid}", f"CT{guest.vmid}")]
     if new:
         hint += f" Guests without a name, such as those that are still being created: {format_short_list(new)}."

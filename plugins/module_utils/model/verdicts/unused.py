@@ -213,7 +213,7 @@ class VolumeUsers:
             return ""
         for disk in config.disks:
             is_own_data = disk.attached and disk.kind is not DiskKind.CLOUDINIT and owner_of(disk.volid) == config.vmid
-            if is_own_data and disk.kind is not DiskKind.CDROM and self._is_lacking(config, disk):
+            if is_own_data and self._is_lacking(config, disk):
                 return f"{self._guest_label(config)} lacks {disk.key} ({disk.volid}), and this may be its only data"
         return ""
 

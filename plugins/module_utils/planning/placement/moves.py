@@ -194,7 +194,7 @@ def find_guest(state: ClusterState, wanted: int | str) -> Guest:
     if not named and (unknown := describe_unnamed_guests(state.guests, state.nodes)):
         raise Invalid(f"No guest with a known name is called {wanted}. {unknown} If it is one of them, use its VMID.")
     if not named:
-        hint = suggest_name(wanted, (guest.name for guest in state.guests if guest.name))
+        hint = suggest_name(wanted, (guest.name for guest in state.guests))
         raise Invalid(f"No guest is called {wanted}, or the user may not see it (VM.Audit).{hint}")
     numbers = ", ".join(str(guest.vmid) for guest in named)
     raise Invalid(f"{len(named)} guests are named {wanted} ({numbers}). Use the VMID.")
