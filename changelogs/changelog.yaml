@@ -2707,7 +2707,8 @@ releases:
         a ``bwlimit`` above 2047 MiB/s, and lower a higher one. Proxmox VE lets such
         a limit overflow, so offline copies crawled.
       - migrate, drain, rolling_upgrade - an unused local disk counts against the space on the
-        target. It counted as empty, so the migration could fail, or fill the pool. If a migration
+        target, if the login has ``VM.Config.Disk`` to read its size. It counted as empty, so the
+        migration could fail, or fill the pool. If a migration
         is now refused, remove the disk, free space, or set the ``accept`` that the message names.
       - replication_policy, apply - the HA rules for replicas can be written in a cluster that
         is halfway from 8.4 to 9, and if they name a guest that has left HA. They keep their comments.

@@ -13,6 +13,7 @@ pytestmark = pytest.mark.plain_cluster("disks")
 
 STORAGES = {
     "zfs": {"type": "zfspool", "pool": "old", "sparse": True},
+    "thick": {"type": "zfspool", "pool": "old", "sparse": False},
     "thin": {"type": "lvmthin", "vgname": "old", "thinpool": "data"},
     "lvm": {"type": "lvm", "vgname": "old"},
     "dir": {"type": "dir", "path": "/srv/old"},
@@ -59,3 +60,9 @@ def test_a_drain_adds_up_the_data_of_unused_disks_however_large_they_are(kind, t
     drain(lab, tmp_path / "journal.json")
     assert not lab.get("/nodes/pve1/qemu")
     assert free(lab, "pve2") > 0 and free(lab, "pve3") > 0
+
+
+def test_a_thick_unused_disk_keeps_no_more_than_its_reservation(tmp_path):
+    lab = cluster("thick", "0G", size="25G", count=3)
+    drain(lab, tmp_path / "journal.json", to=["pve2"])
+    assert len(lab.get("/nodes/pve2/qemu")) == 3

@@ -277,3 +277,17 @@ def test_a_guest_that_has_just_powered_itself_off_gets_its_layout():
     crash(lab, lab.cluster.nodes["pve1"], 100)
     result = succeeds(lab, "guest_layout", guest="db", node="pve2")
     assert (result["node"], result["warnings"]) == ("pve2", [])
+
+
+def test_no_guest_migrates_to_a_disabled_replica_that_cannot_be_updated():
+    lab = cluster(REPLICATED, ha=False)
+    lab.put("/cluster/replication/100-0", {"disable": 1})
+    sh(lab, "pve2", "zfs destroy -r tank/vm-100-disk-0 && zfs create -V 1G tank/vm-100-disk-0")
+    assert "cannot run" in fails(lab, "guest_layout", check=True, guest="db", node="pve2")
+
+
+def test_the_replica_of_a_disabled_job_goes_last():
+    lab = cluster(REPLICATED, ha=False, fast=ZFS | {"pool": "fast"})
+    lab.put("/cluster/replication/100-0", {"disable": 1})
+    result = succeeds(lab, "guest_layout", guest="db", storage="fast", replicas=["pve3"])
+    assert actions(result).index("remove_replicas") == len(result["steps"]) - 1

@@ -7,7 +7,7 @@ import pytest
 from tests.helpers.by_token import succeeds
 from tests.helpers.client import Lab
 from tests.helpers.wire import scratch
-from tests.integration.layout.wishes import rule_nodes
+from tests.integration.layout.wishes import place_of, rule_nodes
 
 pytestmark = pytest.mark.plain_cluster("disks")
 
@@ -39,6 +39,32 @@ def test_a_rule_keeps_its_priorities_and_its_comment():
     succeeds(lab, "guest_layout", guest="100", replicas=["pve3"])
     assert rule_nodes(lab) == {"pve1": 2, "pve3": 0}
     assert lab.get(f"{RULES}/{OURS}")["comment"] == "mine"
+
+
+def test_a_new_node_ranks_with_nodes_of_equal_priority():
+    lab = cluster()
+    add_rule(lab, resources="vm:100", nodes="pve1:1,pve2:1")
+    succeeds(lab, "guest_layout", guest="100", node="pve3", replicas=["pve1"])
+    assert rule_nodes(lab) == {"pve1": 1, "pve3": 1}
+
+
+@pytest.mark.plain_cluster("disks", "versions")
+def test_a_new_group_sends_no_guest_back():
+    groups = {OURS: {"nodes": ["pve1", "pve2:2"], "restricted": True, "nofailback": True}}
+    guests = {100: REPLICATED | {"ha": {"group": OURS}}}
+    lab = cluster(node_defaults={"release": "8.4"}, guests=guests, ha={"settled": True, "groups": groups})
+    succeeds(lab, "guest_layout", guest="100", replicas=["pve2", "pve3"])
+    lab.advance(120)
+    assert place_of(lab)[0] == "pve1"
+
+
+@pytest.mark.parametrize("members", ["vm:100,vm:101", "vm:101"])
+def test_a_policy_takes_over_a_rule_whose_other_guest_has_left_ha(members):
+    lab = cluster()
+    add_rule(lab, resources=members, strict=0)
+    lab.delete("/cluster/ha/resources/vm:101", {"purge": 0})
+    succeeds(lab, "replication_policy", rules=[{"query": "vmid == `100`", "replicas": ["pve1", "pve2"]}], ha="create")
+    assert [(rule["resources"], rule["strict"]) for rule in lab.get(RULES)] == [("vm:100", 1)]
 
 
 def test_a_rule_may_name_a_guest_that_has_left_ha():

@@ -149,8 +149,10 @@ class Rehearsal:
                 " later run knows them if this one is interrupted."
             )
         for node, replica in self.plan.replicas.items():
-            runs = layout.names_replicas if replica.job.disabled else bool(replica.job.fail_count)
-            if runs and replica.blocking and node in layout.holders and node not in removed:
+            # A migration runs the job to its target, even if that is disabled.
+            is_woken = layout.names_replicas or node == layout.node
+            fails = replica.blocking and (is_woken if replica.job.disabled else replica.job.fail_count)
+            if fails and node in layout.holders and node not in removed:
                 raise TaskFailed(describe_failing_job(guest, replica), guest=guest.vmid, job=replica.job.id)
 
     def _require_jobs_for_moved_disks(self) -> None:

@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from ...api.errors import NotImplementedByRelease
 from ...api.session import Session
@@ -37,31 +37,37 @@ def read_ha(session: Session) -> HaSettings:
         return HaSettings()
     with ignoring(NotImplementedByRelease):
         return HaSettings(resources, list(parse_groups_as_rules(session.get(GROUPS) or (), resources)), "group")
-    return HaSettings(resources, [parse_ha_rule(row) for row in session.get(RULES) or ()])
+    managed = {resource.sid for resource in resources}
+    return HaSettings(resources, [_as_writable(parse_ha_rule(row), managed) for row in session.get(RULES) or ()])
+
+
+def _as_writable(rule: HaRule, managed: set[str]) -> HaRule:
+    """Return a rule of ours without the guests that have left HA. Proxmox VE refuses a write that names one."""
+    if not rule.is_for_replicas:
+        return rule
+    return replace(rule, sids=tuple(sid for sid in rule.sids if sid in managed))
 
 
 def write_rules(session: Session, wanted: HaJudgement, ha: HaSettings) -> list[str]:
     """Create and change rules as proposed, and return their names. Rules of others are never changed."""
     if ha.kind == "rule":
-        _write_rules(session, wanted, ha)
+        _write_rules(session, wanted)
     else:
         _write_groups(session, wanted, ha)
     return [item.rule for item in wanted.proposals]
 
 
-def _write_rules(session: Session, wanted: HaJudgement, ha: HaSettings) -> None:
-    # A rule may still name a guest that has left HA, but Proxmox VE does not take it back in a change.
-    managed = {resource.sid for resource in ha.resources}
+def _write_rules(session: Session, wanted: HaJudgement) -> None:
     for name, rest in wanted.rest.items():
         # A resource can only be in one rule, so it leaves its former one first.
-        if staying := [sid for sid in rest if sid in managed]:
-            session.put(f"{RULES}/{name}", {"type": NODES, "resources": ",".join(staying)})
+        if rest:
+            session.put(f"{RULES}/{name}", {"type": NODES, "resources": ",".join(rest)})
         else:
             session.delete(f"{RULES}/{name}")
     for item in wanted.proposals:
         values = {
             "type": NODES,
-            "resources": ",".join(sid for sid in item.resources if sid in managed),
+            "resources": ",".join(item.resources),
             "nodes": ",".join(item.nodes),
             "strict": True,
         }

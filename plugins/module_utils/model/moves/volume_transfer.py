@@ -144,12 +144,10 @@ class Route:
 
     def full_size(self, volume: VolumeTransfer) -> int:
         """Return what plans set aside for a volume: its size, and more on a raidz. An unused disk cannot grow."""
-        if volume.disk.kind is DiskKind.UNUSED:
-            return self.space(volume).most
         status = self.state.storage_on(volume.to, self.target)
-        if status is None or not any(vdev.parity for vdev in status.layout):
-            return volume.full_copy
-        return self.space(volume).full
+        is_raidz = status is not None and any(vdev.parity for vdev in status.layout)
+        full = self.space(volume).full if is_raidz else volume.full_copy
+        return min(full, self.space(volume).most) if volume.disk.kind is DiskKind.UNUSED else full
 
 
 def volume_transfers(

@@ -8,7 +8,7 @@ own. Only one that shares its rule with others has to leave that first, for the 
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from ...model.cluster.resources import Guest
 from ...model.ha.ha_config import FOR_REPLICAS, NODES, HaRule
@@ -30,8 +30,6 @@ def our_rule_of(state: ClusterState, guest: Guest) -> HaRule | None:
 def plan_rule_change(sid: str, nodes: Sequence[str], rules: Sequence[HaRule], *, as_group: bool) -> HaJudgement:
     """Return the writes that restrict a resource to these nodes; for no nodes, that take it out of its rule.
 
-    Nodes keep the priorities that the user has given them.
-
     :param as_group: whether the cluster has HA groups. A resource changes its group with one request.
     """
     by_id = {rule.id: rule for rule in rules}
@@ -40,16 +38,23 @@ def plan_rule_change(sid: str, nodes: Sequence[str], rules: Sequence[HaRule], *,
     rest = {present.id: [other for other in present.sids if other != sid]} if present is not None else {}
     if not nodes:
         return HaJudgement(rest=rest)
-    priorities = {node: present.nodes.get(node, 0) if present is not None else 0 for node in nodes}
-    ranked = [f"{node}:{priority}" if priority else node for node, priority in priorities.items()]
     if as_group:
-        name = free_rule_name(replica_rule_name(nodes), lambda id: id not in by_id or by_id[id].nodes == priorities)
+        equals = dict.fromkeys(nodes, 0)
+        name = free_rule_name(replica_rule_name(nodes), lambda id: id not in by_id or by_id[id].nodes == equals)
         members = sorted({sid, *(by_id[name].sids if name in by_id else ())})
         rest.pop(name, None)
         return HaJudgement(
-            [RuleProposal(name, ranked, resources=members, added=[sid], exists=name in by_id)], rest=rest
+            [RuleProposal(name, list(nodes), resources=members, added=[sid], exists=name in by_id)], rest=rest
         )
+    ranked = _with_priorities(nodes, present.nodes if present is not None else {})
     if present is not None and present.sids == (sid,):
         return HaJudgement([RuleProposal(present.id, ranked, resources=[sid], added=[], exists=True)])
     name = free_rule_name(FOR_REPLICAS + sid.replace(":", "-"), lambda id: id not in by_id)
     return HaJudgement([RuleProposal(name, ranked, resources=[sid], added=[sid], exists=False)], rest=rest)
+
+
+def _with_priorities(nodes: Sequence[str], given: Mapping[str, int]) -> list[str]:
+    """Return the nodes with the priorities that the user has given them. A new one gets the lowest of those."""
+    lowest = min(given.values(), default=0)
+    priorities = {node: given.get(node, lowest) for node in nodes}
+    return [f"{node}:{priority}" if priority else node for node, priority in priorities.items()]

@@ -198,8 +198,8 @@ class _Order:
         if not self.layout.replicas or storage.type != ZFS:
             return set()
         able = {name for name in self.jobs if storage.on(name) and name not in self.state.offline}
-        wanted, working = self.jobs & self.layout.holders, self.sound - self.disabled
-        return wanted if wanted & self.sound else wanted | (able & working)
+        wanted = self.jobs & self.layout.holders
+        return wanted if wanted & self.sound else wanted | (able & self.sound)
 
     def _leave_shared(self) -> None:
         """Jobs of such a guest copy nothing, but Proxmox VE only lets it migrate live to their targets."""

@@ -145,7 +145,7 @@ def _compare_rules_with_replicas(
             found.rest[name] = []
         present = by_id.get(name)
         kept = found.rest.get(name, present.sids) if present is not None else ()
-        exists = present is not None and bool(kept)
+        exists = present is not None and found.rest.get(name) != []
         found.proposals.append(
             RuleProposal(name, nodes=list(nodes), resources=sorted({*kept, *sids}), added=sids, exists=exists)
         )
