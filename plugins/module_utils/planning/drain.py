@@ -14,6 +14,7 @@ from ..checks.lifelines import CONSENTS
 from ..checks.nodes import UNREPORTED, drained_nodes
 from ..checks.pinned import PINNED, STAY, UNPROVEN, no_target_finding, pinned_finding
 from ..checks.restarts import HA_LIMIT
+from ..checks.space import SPACE_UNSURE
 from ..common.propstring import natural_sort_key
 from ..model.cluster.condition import Condition
 from ..model.cluster.resources import Guest, Node
@@ -25,7 +26,7 @@ from ..model.state import ClusterState
 from .placement.affinity import Affinity, is_running
 from .placement.bounds import cheapest_moves, seconds_at_least
 from .placement.budgets import budget_problems, budgets_of
-from .placement.capacity import NO_MEMORY
+from .placement.capacity import NO_MEMORY, NO_STORAGE
 from .placement.causes import CLUSTER_FAULT
 from .placement.choice import log_choices
 from .placement.estimate import Rates
@@ -286,10 +287,9 @@ def _why_guest_stays(placing: TargetSearch, held: HeldGuest) -> list[Finding]:
     if not judged.blocking:
         return [*judged.findings, pinned_finding(held.guest, reasons, Severity.BLOCK)]
     first = reasons[nearest.name][0]
-    if first.id == NO_MEMORY:
-        # To accept the finding would not be enough.
-        return [item.with_other_remedy(first.remedy) if item.id == MEMORY.id else item for item in judged.findings]
-    return list(judged.findings)
+    # If the plan lacks that room too, to accept the finding would not be enough.
+    lacking = {NO_MEMORY: MEMORY.id, NO_STORAGE: SPACE_UNSURE.id}.get(first.id)
+    return [item.with_other_remedy(first.remedy) if item.id == lacking else item for item in judged.findings]
 
 
 def stay_of(held: HeldGuest, step: int, policy: Policy, cause: Finding | None = None) -> Stay:

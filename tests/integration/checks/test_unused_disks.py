@@ -4,6 +4,7 @@
 
 import pytest
 
+from ansible_collections.pve.mobility.plugins.module_utils.api.errors import MobilityError
 from tests.helpers.by_token import fails, succeeds
 from tests.helpers.client import Lab
 from tests.helpers.drain_case import drain
@@ -65,4 +66,12 @@ def test_a_drain_adds_up_the_data_of_unused_disks_however_large_they_are(kind, t
 def test_a_thick_unused_disk_keeps_no_more_than_its_reservation(tmp_path):
     lab = cluster("thick", "0G", size="25G", count=3)
     drain(lab, tmp_path / "journal.json", to=["pve2"])
+    assert len(lab.get("/nodes/pve2/qemu")) == 3
+
+
+def test_a_drain_onto_lvm_thin_names_all_that_has_to_be_accepted(tmp_path):
+    lab = cluster("thin", "10G", count=3)
+    with pytest.raises(MobilityError, match="set accept=no-storage,space-unsure"):
+        drain(lab, tmp_path / "journal.json", to=["pve2"])
+    drain(lab, tmp_path / "journal.json", to=["pve2"], accept=["no-storage", "space-unsure"])
     assert len(lab.get("/nodes/pve2/qemu")) == 3

@@ -8,6 +8,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 
 from ...checks.capacity import MEMORY, locks_its_memory
+from ...checks.space import SPACE_UNSURE
 from ...model.moves.move import MoveFacts
 from ...model.moves.volume_transfer import Route
 from .capacity import NO_MEMORY, NO_STORAGE, Ledger, ResourceNeed, resources_for_move
@@ -35,7 +36,7 @@ def offer_overcommit(
     others = arriving.get(name, frozenset())
     moves = [movers.move(guest, node, arriving=others, others_follow=True) for guest in why.unit if guest.node != name]
     blocking = {found.id for move in moves for found in judge(move).blocking}
-    if blocking - {MEMORY.id} or not ledger.fits(name, _filled_on_thin_pools(moves)):
+    if blocking - {MEMORY.id, SPACE_UNSURE.id} or not ledger.fits(name, _filled_on_thin_pools(moves)):
         return
     needed = blocking | {MEMORY.id if reasons[0].id == NO_MEMORY else NO_STORAGE}
     if MEMORY.id in needed and any(map(locks_its_memory, moves)):
