@@ -2644,6 +2644,10 @@ releases:
         is refused with ``ha-failover-lost``. HA could pick the node without them,
         and the guest stayed off. Narrow the guest''s strict HA rule first, or use
         ``guest_layout``, ``ha: create`` or ``replication_ha: create``.'
+      - migrate, drain, rolling_upgrade, replication_job - an unused local disk counts against
+        the space on the target, if the login has ``VM.Config.Disk`` to read its size. It
+        counted as empty, so a copy could fail, or fill the pool. If a task is now refused,
+        remove the disk, free space, or set the ``accept`` that the message names.
       bugfixes:
       - Advice - ``backup-lost`` names the storage that the target lacks. The audit
         no longer says that ``zfs_storage`` empties unlisted datasets. The refusals
@@ -2706,10 +2710,6 @@ releases:
       - migrate, drain, rolling_upgrade, apply, remote_migrate - never send or advise
         a ``bwlimit`` above 2047 MiB/s, and lower a higher one. Proxmox VE lets such
         a limit overflow, so offline copies crawled.
-      - migrate, drain, rolling_upgrade - an unused local disk counts against the space on the
-        target, if the login has ``VM.Config.Disk`` to read its size. It counted as empty, so the
-        migration could fail, or fill the pool. If a migration
-        is now refused, remove the disk, free space, or set the ``accept`` that the message names.
       - replication_policy, apply - the HA rules for replicas can be written in a cluster that
         is halfway from 8.4 to 9, and if they name a guest that has left HA. They keep their comments.
       - migrate, follow - the node that a replicated container has left also drops
