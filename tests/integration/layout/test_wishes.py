@@ -71,3 +71,10 @@ def test_after_a_kill_at_any_write_the_next_run_finishes(seed):
         assert not result.get("failed"), f"write {number}: {result['msg']}\n{case.text()}"
         assert not list(unfulfilled(case, lab, before)), f"write {number}\n{case.text()}"
         assert rule_nodes(lab) == rule_nodes(whole), f"write {number}\n{case.text()}"
+
+
+def test_a_rule_for_a_node_that_lacks_something_is_noticed():
+    guests = {100: {"node": "pve1", "memory": "1G", "scsi0": "tank:1G", "ha": True}}
+    cluster = {"nodes": ["pve1", "pve2", "pve3"], "storages": {"tank": ZFS | {"pool": "tank"}}, "guests": guests}
+    case = Case(cluster, {"replicas": ["pve2", "pve3"]}, {}, able=("pve1", "pve2"))
+    assert judge(case, tries_failover=False)[1] == ["its rule now names pve3, where it cannot start"]

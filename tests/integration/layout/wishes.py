@@ -5,15 +5,12 @@
 ``python -m tests.integration.layout.wishes --cases 5000`` is the long run. It prints each kind of refusal.
 """
 
-import argparse
 import copy
 import random
-import re
 import sys
-from collections import Counter
 from contextlib import contextmanager
-from dataclasses import dataclass
-from functools import partial
+from dataclasses import dataclass, replace
+from itertools import count
 from unittest import mock
 
 import yaml
@@ -24,6 +21,8 @@ from tests.helpers.by_token import task
 from tests.helpers.client import Lab
 from tests.helpers.failover import survives
 from tests.helpers.wire import scratch
+from tests.integration.layout.sweep import options_of, sweep
+from tests.integration.predictions.scarce import with_scarce
 
 GUEST = 100
 ZFS = {"type": "zfspool", "content": "images,rootdir", "sparse": True, "size": "100G"}
@@ -37,11 +36,14 @@ LOGINS = (
 
 @dataclass(frozen=True)
 class Case:
+    """:ivar able: the nodes on which the guest can start, if some lack what it needs."""
+
     cluster: dict
     wish: dict
     login: dict
     offline: str = ""
     disabled: bool = False
+    able: tuple = ()
 
     def start(self):
         lab = Lab.from_dict(copy.deepcopy(self.cluster))
@@ -95,13 +97,21 @@ def draw(seed):
     return Case(cluster, wish, login, offline, disabled=bool(now["replicas"]) and rng.random() < 0.15)
 
 
+def draw_scarce(seed):
+    """Draw an HA-managed guest that needs something which only some nodes have."""
+    cases = (draw(f"scarce {seed} {number}") for number in count())
+    case = next(item for item in cases if item.cluster["guests"][GUEST]["ha"])
+    cluster, able = with_scarce(random.Random(f"scarce {seed}"), case.cluster)
+    return replace(case, cluster=cluster, able=tuple(able))
+
+
 def _place(rng, names, storages, is_managed):
     storage = rng.choice(["tank", "tank", "fast", "fast", "ceph", "ceph", *["thin"] * (not is_managed)])
     able = storages[storage].get("nodes", names)
     node = rng.choice(able)
     others = [name for name in able if name != node]
-    count = rng.choice([1, 1, 2, 3] if is_managed else [0, 1, 1, 2]) if storages[storage]["type"] == "zfspool" else 0
-    return {"node": node, "storage": storage, "replicas": sorted(rng.sample(others, min(count, len(others))))}
+    number = rng.choice([1, 1, 2, 3] if is_managed else [0, 1, 1, 2]) if storages[storage]["type"] == "zfspool" else 0
+    return {"node": node, "storage": storage, "replicas": sorted(rng.sample(others, min(number, len(others))))}
 
 
 def _guest(rng, place, is_managed):
@@ -176,7 +186,7 @@ def unfulfilled(case, lab, before):
     if targets != sorted(set(case.wish.get("replicas", swapped)) - {wanted_node}):
         yield f"its jobs lead to {targets}"
     config = lab.cluster.config(lab.cluster.guest(GUEST)).current
-    local = {volid for volid in disks.values() if not volid.startswith("ceph:")}
+    local = {volid for volid in disks.values() if not lab.cluster.storages.is_shared(volid.partition(":")[0])}
     copied = {volid for key, volid in disks.items() if volid in local and "replicate=0" not in config[key]}
     for name in sorted(lab.cluster.nodes.keys() - {node, case.offline}):
         has = set()
@@ -187,7 +197,7 @@ def unfulfilled(case, lab, before):
             yield f"{name} has {sorted(has)}"
 
 
-def judge(case, tries_failover=True):
+def judge(case, tries_failover=True, tell=lambda _text: None):
     """Return how the wish has ended, and what is wrong with that."""
     lab = case.start()
     before, rule_of_other, had_rule = place_of(lab), rule_nodes(lab, 101), rule_nodes(lab)
@@ -197,6 +207,7 @@ def judge(case, tries_failover=True):
         if rules:
             return "checked", ["check mode has written"]
         result = case.run(lab)
+        tell(f"result: {result.get('msg') or result['steps']}")
         wrong = []
         if [predicted.get(key) for key in ("failed", "changed")] != [result.get(key) for key in ("failed", "changed")]:
             wrong.append(f"--check said {predicted.get('msg', predicted['changed'])}, not {result.get('msg', 'ok')}")
@@ -210,12 +221,21 @@ def judge(case, tries_failover=True):
             wrong.append("the guest was without its rule")
         if rule_nodes(lab, 101) != rule_of_other:
             wrong.append("the rule of another guest has changed")
+        wrong += _named_in_vain(case, lab, had_rule)
         again = case.run(lab)
         if again["changed"] or again.get("failed"):
             wrong.append(f"a second run is not ok: {again.get('msg', again.get('steps'))}")
     if tries_failover and case.cluster["guests"][GUEST]["ha"] and result["changed"] and _has_lost_failover(case):
         wrong.append("it has lost its failover")
     return "changed" if result["changed"] else "ok", wrong
+
+
+def _named_in_vain(case, lab, had_rule):
+    """Yield the nodes that the guest's rule has gained, although the guest cannot start there."""
+    has_left_storage = "side" in case.cluster["storages"] and "storage" in case.wish
+    if case.able and not has_left_storage:
+        gained = (rule_nodes(lab) or {}).keys() - (had_rule or {}).keys()
+        yield from (f"its rule now names {name}, where it cannot start" for name in sorted(gained - {*case.able}))
 
 
 def _has_lost_failover(case):
@@ -229,20 +249,12 @@ def _has_lost_failover(case):
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--cases", type=int, default=5000)
-    parser.add_argument("--first", type=int, default=0, help="the first seed")
-    parser.add_argument("--failovers", type=int, default=1, help="try the failover for one in so many wishes")
+    parser = options_of(__doc__)
+    parser.add_argument("--no-failovers", action="store_true", help="do not try the loss of the guest's node")
+    parser.add_argument("--scarce", action="store_true", help="the guest needs what only some nodes have")
     options = parser.parse_args()
-    counts = Counter()
-    plain = partial(re.sub, r"pve\d(, pve\d| and pve\d| or pve\d)*|\d+|tank|fast|thin\b|ceph|\b(vm|ct)", "_")
-    for seed in range(options.first, options.first + options.cases):
-        end, wrong = judge(case := draw(seed), seed % options.failovers == 0)
-        counts["wrong" if wrong else plain(end)] += 1
-        if wrong:
-            print(f"seed {seed}: {'; '.join(wrong)}\n{case.text()}", flush=True)
-    print("\n".join(f"{count:5} {end}" for end, count in counts.most_common()))
-    return int(counts["wrong"] > 0)
+    chosen = draw_scarce if options.scarce else draw
+    return sweep(options, chosen, lambda case, tell: judge(case, not options.no_failovers, tell))
 
 
 if __name__ == "__main__":

@@ -36,6 +36,7 @@ from tests.integration.predictions.draw_calls import (
     draw_call_with_defaults,
     draw_failover_call,
     draw_protected_call,
+    draw_scarce_call,
 )
 from tests.integration.predictions.protections import is_shared_instead, protections
 
@@ -45,6 +46,7 @@ DRAWS = {
     "defaults": draw_call_with_defaults,
     "protected": draw_protected_call,
     "failover": draw_failover_call,
+    "scarce": draw_scarce_call,
 }
 HARMLESS = {"disk-replica-lost", "replica-full-copy", "thin-lost", "snapshots-unsupported", "pending-changes"}
 """Warnings of a cost, which excuse no harm."""

@@ -4,13 +4,14 @@
 
 import itertools
 import random
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import yaml
 
 from pve_lab.cluster_file import load
 from pve_lab.cluster_file.reader import ClusterFileError
 from tests.integration.predictions.draw import GUEST, LOCAL, SHARED, draw
+from tests.integration.predictions.scarce import with_scarce
 
 FAILING_READS = ("/cluster/backup", "/storage")
 SMALL_TOKEN = (
@@ -143,6 +144,13 @@ def draw_failover_call(seed):
     is_small = module in ("move_disk", "replication_job") and rng.random() < 0.3
     offline = names[-1] if len(names) == 4 and rng.random() < 0.2 else ""
     return Call(cluster, module, options, privileges=SMALL_TOKEN if is_small else (), offline=offline)
+
+
+def draw_scarce_call(seed):
+    """Draw such a guest with a VNet, a snippet, a mapped device or a shared storage that only some nodes have."""
+    call = draw_failover_call(f"scarce {seed}")
+    cluster, _nodes = with_scarce(random.Random(f"scarce {seed}"), call.cluster)
+    return replace(call, cluster=cluster)
 
 
 def _policy(rng, cluster):
