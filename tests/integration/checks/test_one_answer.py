@@ -157,7 +157,7 @@ def test_a_job_without_disks_is_no_replica_and_its_removal_frees_the_vm():
     assert "replica-empty" not in {found.id for found in audit(lab)}
     succeeds(lab, "move_disk", guest="100", disk="all", storage="shared", delete=True)
     lab.advance(2000)
-    assert {found.id for found in audit(lab) if found.guest == 100} == {"replica-empty"}
+    assert {found.id for found in audit(lab) if found.guest == 100} == {"replica-empty", "volume-leftover"}
     assert "100-0" in succeeds(lab, "replication_info")["warnings"][0]
     assert "replica-empty" in ids(action(lab, "drain", node="pve1", to=["pve3"], pinned="auto", check=True), "warn")
     assert [ids(result) for result in all_three(lab, guest=100, target="pve3")] == [{"replica-missing"}] * 3

@@ -67,6 +67,8 @@ def reserve(cluster: Cluster, node: Node, move: VolumeMove, owner: Hashable) -> 
         check_lock(config, "lxc")
         if move.vmid in node.running:
             raise Die("cannot move volumes of a running container")
+        if config.current.get("protection") == "1" and node.release >= (9, 2, 31):
+            raise Die("cannot move volumes of a protected container - protection mode enabled")
         if UNUSED.match(move.volume):
             raise Die(f"cannot move volume '{move.volume}', only configured volumes can be moved to another storage")
         value = config.current.get(move.volume)

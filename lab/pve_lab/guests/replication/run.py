@@ -199,6 +199,10 @@ class Run:
             for line in refusal:
                 self._remote(line)
             raise Die(f"command '{words}' failed: exit code 255")
+        if not volumes:
+            # That comes before the search for stale volumes, so the old replica stays.
+            self._remote("no volumes specified")
+            raise Die(f"command '{words}' failed: exit code 255")
         for storage in sorted({*scan, *(volid.partition(":")[0] for volid in volumes)}):
             try:
                 activate(cluster, storage, target.name)
