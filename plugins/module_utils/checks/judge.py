@@ -38,6 +38,7 @@ from . import (
     node_failure,
     nodes,
     old_code,
+    old_replicas,
     partners,
     pinned,
     placement,
@@ -235,7 +236,7 @@ def disk_kinds() -> dict[str, Kind]:
     """Return every kind of finding about moves of disks to another storage, by ID."""
     modules = [disks, *(sys.modules[check.__module__] for check in GUEST_IS_SHUT_DOWN.checks)]
     kinds = [kind for module in modules for kind in _kinds_of(module)]
-    return {kind.id: kind for kind in (*kinds, sources.IN_USE, *afterwards.KINDS)}
+    return {kind.id: kind for kind in (*kinds, sources.IN_USE, old_replicas.NO_BASE, *afterwards.KINDS)}
 
 
 def import_kinds() -> dict[str, Kind]:

@@ -10,7 +10,7 @@ from ..model.cluster.resources import Guest
 from ..model.state import ClusterState
 from ..model.storage.disk import is_foreign
 from ..model.verdicts.replica import dataset_of
-from ..model.verdicts.skipped_disks import SkippedDisk, skipped_disks
+from ..model.verdicts.skipped_disks import SkippedDisk, local_data_disks, skipped_disks
 from .finding import Finding, Kind, Severity
 from .scope import Scope
 
@@ -22,6 +22,23 @@ def check_skipped_disks(scope: Scope) -> Iterator[Finding]:
     for guest in scope.guests():
         if scope.state.replicas_of(guest):
             yield from skipped_disk_findings(scope.state, guest)
+
+
+def check_no_disk_left_out(before: ClusterState, after: ClusterState) -> Iterator[Finding]:
+    """Refuse to take a disk of the one guest in these states from shared storage to where its jobs do not copy it."""
+    (guest,), (config,) = after.guests, before.guest_configs
+    were_local = {disk.key for disk in local_data_disks(before, config)}
+    for item in skipped_disks(after, guest.vmid) if after.replicas_of(guest) else ():
+        disk = item.disk
+        if disk.key not in were_local and not disk.replicate:
+            yield SKIPPED.found(
+                f"{disk.key} of {guest.label} has replicate=0, so on {disk.storage} it would be lost with {guest.node}",
+                f"{how_to_include(after, guest, item)}, or leave it on shared storage",
+                guest=guest.vmid,
+                storage=disk.storage,
+                key=disk.key,
+                boot=item.boot,
+            ).unless_accepted()
 
 
 def skipped_disk_findings(state: ClusterState, guest: Guest) -> Iterator[Finding]:

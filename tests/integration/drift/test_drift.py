@@ -228,7 +228,7 @@ def test_by_hand_a_new_id_costs_the_replica():
     lab = cluster(guests={100: CLUSTER["guests"][100] | {"snapshots": []}})
     lab.post("/storage", {"storage": "vmdata", "type": "zfspool", "pool": "tank/vm", "content": "images"})
     with deletions(lab) as free:
-        moved = call(lab, "move_disk", {"guest": 100, "disk": "all", "storage": "vmdata", "allow_stop": True})
+        moved = call(lab, "move_disk", {"guest": 100, "disk": "scsi0", "storage": "vmdata", "allow_stop": True})
         lab.advance(600)
     said = next(row for row in moved.result["findings"] if row["id"] == "disk-replica-lost")
     assert "deletes the replica of scsi0 of 100 db" in said["message"] and "storage ID tank is" in said["remedy"]

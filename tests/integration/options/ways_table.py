@@ -260,6 +260,9 @@ WAYS = {
             "checks/test_consents.py", "test_the_consent_for_maintenance_mode_does_not_open_a_drained_node"
         )
     },
+    "checks/old_replicas.py": {
+        "state": by_test("storage/test_disks_and_replicas.py", "test_a_disk_does_not_return_beside_its_old_replica")
+    },
     "checks/pause.py": {
         "max_pause": [
             migration("raise max_pause", {"max_pause": "2s"}, {"max_pause": "1s"}, guest={"migrate_downtime": 2})
@@ -713,6 +716,9 @@ WAYS = {
                 {"disks": {"scsi0": "nas:4G"}, "tpm": "nas"},
             )
         ]
+    },
+    "execution/storage/job_guard.py": {
+        "accept": by_test("storage/test_jobs_during_moves.py", "test_without_a_gap_the_consent_lets_a_container_move")
     },
     "execution/storage/move_disk.py": {
         "timeout": [disks("To wait longer, raise timeout", LONGER, "local nas tank", SLOW | {"timeout": "30s"})],

@@ -190,6 +190,7 @@ class TestMovedDisk:
         succeeds(lab, module, **options)
         assert not lab.get("/nodes/pve1/replication/100-0/status").get("pid")
 
+    @pytest.mark.plain_cluster("disks")
     def test_without_ha_the_jobs_are_asked_for_but_not_awaited(self, module, options):
         lab = cluster(ha=False)
         succeeds(lab, module, **options)

@@ -199,7 +199,7 @@ def test_nothing_to_do_costs_no_write_that_could_fail() -> None:
     session = LabSession(lab)
     request = DiskRequest("100", "dir", (), delete=True, preflight="skip")
     assert not run(session, request)["changed"]
-    assert session.sent == 2
+    assert session.sent == 4
 
 
 def test_a_source_that_may_be_misspelt_is_named() -> None:

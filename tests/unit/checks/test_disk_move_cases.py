@@ -113,7 +113,7 @@ UNLIMITED = "rootfs: tank:subvol-104-disk-0"
         (check_same_storage, RENAMED, "info disk-same-storage"),
         (check_same_storage, replace(RENAMED, source=replace(POOL, thin=False)), "warn disk-same-storage"),
         (check_same_storage, replace(RENAMED, target=replace(ALIAS, thin=False)), "warn disk-same-storage"),
-        (check_protected_container, changed(protected=True, guest=CONTAINER), "block disk-protected"),
+        (check_protected_container, replace(RENAMED, protected=True, guest=CONTAINER), "block disk-protected"),
         (check_protected_container, changed(protected=True), ""),
         (check_disk_encryption, changed(encrypted=True), "block disk-decrypted"),
         (check_disk_encryption, changed(target=TANK, encrypted=True), ""),

@@ -114,7 +114,7 @@ CASES: dict[str, tuple[str, DiskMove, DiskMove]] = {
     "snapshots of other tools": ("zfs-snapshots-lost", move(delete=True, foreign_snapshots=("a",)), move(delete=True)),
     "no shell": ("zfs-snapshots-unknown", move(delete=True, foreign_snapshots=Unread.NO_SHELL), move(delete=True)),
     "another owner": ("disk-foreign", move("scsi1: tank:vm-9999-pvc-5e6f,size=1G", delete=True), move(delete=True)),
-    "in use twice": ("disk-aliased", move(delete=True, aliases=("scsi1",)), move(aliases=("scsi1",))),
+    "in use twice": ("disk-aliased", move(aliases=("scsi1",)), move(target=SAME, aliases=("scsi1",))),
     "snapshots stay": ("disk-snapshots-stay", move(snapshots=("before",)), move()),
     "to shared storage": (
         "disk-leaves-replication",

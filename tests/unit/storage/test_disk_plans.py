@@ -58,7 +58,8 @@ def test_jobs_are_read_unless_a_disk_moves_between_shared_storages_for_good(voli
     ],
 )
 def test_the_vm_itself_is_asked_where_it_matters_whether_it_runs(guest, lines, storage, running, machine):
-    session = cluster({f"{guest.path}/status/current": {"status": "running", "running-machine": "pc-q35-9.0"}}, guest)
+    status = {"status": "running", "running-machine": "pc-q35-9.0"}
+    session = cluster({f"{guest.path}/status/current": status, "/nodes/pve1/version": {"version": "9.3.1"}}, guest)
     found = moves(storage, lines | {"protection": 1}, session, guest)[0]
     assert (found.running, found.machine, found.protected, found.balancing) == (
         running,

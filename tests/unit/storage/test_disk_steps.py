@@ -7,6 +7,7 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
     TaskFailed,
 )
+from ansible_collections.pve.mobility.plugins.module_utils.execution.loans.jobs import JobLoans
 from ansible_collections.pve.mobility.plugins.module_utils.execution.rights import Rights
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import new_id, outcome
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.mover import DiskMover
@@ -37,7 +38,8 @@ def mover(answers=None, steps=None, guest=VM, tasks=(COPY,), options=None, **mor
         "VM.Config.Disk", "Datastore.AllocateSpace", "VM.Audit"
     )
     work = DiskWork(VM, DiskRequest("104", "new", **options or {}), [step()] if steps is None else steps, **more)
-    return DiskMover(Canned(usual | (answers or {}), guests=[guest], tasks=tasks), work)
+    session = Canned(usual | (answers or {}), guests=[guest], tasks=tasks)
+    return DiskMover(session, work, JobLoans(session, guest.vmid))
 
 
 @pytest.mark.parametrize(

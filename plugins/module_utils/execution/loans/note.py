@@ -36,9 +36,20 @@ def hand_over(records: Records, loans: Sequence[Loan] = ()) -> list[str]:
     return []
 
 
-def noted_findings(records: Records, stored: Iterable[WorkRecord]) -> Iterator[Finding]:
+def noted_findings(records: Records, stored: Sequence[WorkRecord]) -> Iterator[Finding]:
     """Yield a finding for each noted setting that is still in force, in the order in which to give them back."""
     for item in still_owed(records, noted_loans(stored), asks_ceph=True):
         first = item.objection.first if item.objection is not None else _UNPROVEN
         for what, command in item.advice.items():
             yield LEFT_BEHIND.found(f"after abandoned work, {what}", f"when {first}, run: {command}", what="setting")
+    for note in NoteKind.JOBS.among(stored):
+        yield from _job_findings(records, note)
+
+
+def _job_findings(records: Records, note: WorkRecord) -> Iterator[Finding]:
+    """Yield a finding for each setting that a task has borrowed of the jobs of one guest."""
+    cause = f"for a task of {note.who}" if records.is_running(note) else "after an interrupted task"
+    for item in still_owed(records, loans_of(note)):
+        how = f"when {item.objection.first}, run" if item.objection is not None else "run that task again, or run"
+        for what, command in item.advice.items():
+            yield LEFT_BEHIND.found(f"{cause}, {what}", f"{how}: {command}", what="setting")

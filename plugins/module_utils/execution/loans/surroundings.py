@@ -11,7 +11,7 @@ from functools import partial
 from ...api import read
 from ...api.errors import ApiError
 from ...api.session import Session
-from ...api.task_list import MIGRATIONS, guest_history
+from ...api.task_list import DISK_MOVES, MIGRATIONS, guest_history
 from ...common.grouped import group_by_key
 from ...common.ignoring import ignoring
 from ...model.cluster.datacenter import current_options
@@ -24,7 +24,9 @@ from ...model.records.record import (
     FAILBACK_OFF,
     FROM_HA,
     HELD,
+    LIMITED,
     MAINTENANCE_MODE,
+    PAUSED,
     RULE_DISABLED,
     WorkRecord,
 )
@@ -35,6 +37,7 @@ from ...planning.replication.replica_set import effective_jobs
 from ...work.record import Records
 from ..locate import read_resources
 from ..node.ceph import read_ceph_of
+from ..replication.read import guest_of, read_jobs
 
 
 def read_surroundings(records: Records, loans: Sequence[Loan], own: WorkRecord | None = None) -> Surroundings:
@@ -69,9 +72,22 @@ def _with_details(session: Session, loans: Sequence[Loan], now: Surroundings) ->
         now = replace(now, options={guest.vmid: _read_boot_options(session, guest) for guest in guests})
     if kind == BALANCER_OFF:
         now = replace(now, crs=current_options(read.datacenter_options(session)).get("crs", {}))
-    if kind == HELD:
+    if kind in (HELD, LIMITED):
         now = replace(now, jobs=_read_jobs(session, now))
+    if kind == PAUSED:
+        now = _with_running_jobs(session, loans, now)
     return now
+
+
+def _with_running_jobs(session: Session, loans: Sequence[Loan], now: Surroundings) -> Surroundings:
+    """Return the surroundings with the jobs as the nodes of their guests report them, and with their disk moves."""
+    jobs: dict[str, ReplicationJob] = {}
+    moving = set()
+    for guest in filter(None, map(now.guest, {str(guest_of(loan.subject)) for loan in loans})):
+        jobs |= read_jobs(session, guest, guest.node in now.online)
+        if guest.node in now.online and guest_history(session, guest.vmid, guest.node).of_type(*DISK_MOVES).running():
+            moving.add(guest.vmid)
+    return replace(now, jobs=jobs, moving_disks=frozenset(moving))
 
 
 def with_ha_config(session: Session, now: Surroundings) -> Surroundings:

@@ -17,8 +17,10 @@ from ...model.records.record import (
     FAILBACK_OFF,
     FROM_HA,
     HELD,
+    LIMITED,
     MAINTENANCE_MODE,
     NOOUT,
+    PAUSED,
     RULE_DISABLED,
 )
 from ...model.records.recovery import with_holder
@@ -103,6 +105,12 @@ def _enable_jobs(lender: Lender, loans: Sequence[Loan], now: Surroundings) -> No
         write_job_change(lender.session, JobChange(job, replace(with_holder(job, ""), disabled=False)), "keep")
 
 
+def _lift_rates(lender: Lender, loans: Sequence[Loan], now: Surroundings) -> None:
+    for job in (now.jobs[loan.subject] for loan in loans):
+        lender.require_ownership()
+        write_job_change(lender.session, JobChange(job, replace(job, rate=None)))
+
+
 WRITES: Mapping[str, Callable[[Lender, Sequence[Loan], Surroundings], None]] = {
     MAINTENANCE_MODE: _end_maintenance,
     FROM_HA: _hand_to_ha,
@@ -112,4 +120,6 @@ WRITES: Mapping[str, Callable[[Lender, Sequence[Loan], Surroundings], None]] = {
     FAILBACK_OFF: _turn_failback_on,
     BALANCER_OFF: _resume_balancer,
     HELD: _enable_jobs,
+    LIMITED: _lift_rates,
+    PAUSED: _enable_jobs,
 }

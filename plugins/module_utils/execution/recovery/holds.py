@@ -14,6 +14,7 @@ from ...model.cluster.resources import Guest
 from ...model.records.record import HELD, RecordedGuest
 from ...model.records.recovery import awaited_jobs, holding_recovery_node, unsaved_copies, with_holder
 from ...model.replication.jobs import ReplicationJob
+from ...planning.loans.jobs import pauses_in
 from ...planning.loans.loan import held_jobs, loans_of_kind
 from ...planning.recovery.plan import Rescue
 from ...planning.replication.replica_set import JobChange, effective_jobs
@@ -59,7 +60,8 @@ def holds_for(run: Recovery, rescue: Rescue) -> list[Hold]:
 
 def hold_jobs(run: Recovery, holds: Collection[Hold]) -> None:
     """Record the holds, and disable the jobs. A job that the operator has disabled is never enabled by a recovery."""
-    enabled = [job for job, _node in holds if not job.disabled]
+    paused = pauses_in(run.other_records()) if any(job.disabled for job, _node in holds) else {}
+    enabled = [job for job, _node in holds if not job.disabled or job.id in paused]
     run.save(
         held=held_jobs(run.record) | {job.id for job in enabled},
         unsaved={*unsaved_copies(run.record), *(RecordedGuest(job.guest, node) for job, node in holds)},

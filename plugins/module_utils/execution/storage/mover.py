@@ -38,6 +38,7 @@ from ...work.record import Records
 from ...work.report import Row
 from ...work.steps import ClusterSteps, Silence, StepRunner, Steps, error_of
 from ..guest.find import locate_with_status
+from ..loans.jobs import JobLoans
 from ..move.start import find_started_task
 from ..power.booting import await_ready
 from ..power.noted import is_being_worked_on
@@ -46,8 +47,10 @@ from ..power.reading import read_power
 from ..power.span import Span
 from . import outcome as disk_outcome
 from .in_progress import adopt_or_await_task, find_running_disk_move, ha_conflict_error
+from .job_guard import JobGuard
 from .new_id import StorageIdChange, describe_current_ids
 from .old_disks import require_sources_unneeded
+from .old_replicas import await_deletion
 from .work import DiskStep, DiskWork
 
 SETTLE = 10.0
@@ -56,6 +59,8 @@ TRIES = 3
 """How often another change of the guest may come first."""
 WRITES = TRIES + 2
 """The most writes that are sent for each disk that gets a new storage ID."""
+ENDS_SOON = 120.0
+"""Seconds before the end of a copy at which jobs are paused for the next one. Until then, they keep their replicas."""
 SHORT, POLL = 1.0, 2.0
 """Shortest pause between polls, and the pause when it is unknown how long the copy will take."""
 
@@ -64,23 +69,29 @@ SHORT, POLL = 1.0, 2.0
 class DiskMover:
     """Moves the disks of one guest, one step at each poll; see :class:`Work`.
 
+    :ivar loans: what the work borrows of the guest's jobs. Its owner gives that back.
+    :ivar stays: whether the task follows the work to its end.
     :ivar progress: the progress of the copy of the current disk.
     :ivar longest: maximum pause in seconds while it is known how long the copy will take.
     """
 
     session: Session
     work: DiskWork
+    loans: JobLoans
+    stays: bool = True
     progress: Progress = field(default_factory=Progress)
     longest: float = POLL
     _doing: str | None = None
     _seen: GuestConfig | None = None
     _new_ids: list[StorageIdChange] = field(default_factory=list)
     _cluster: ClusterSteps = field(init=False)
+    _guard: JobGuard = field(init=False)
     _span: Span = field(init=False)
     _steps: StepRunner = field(init=False)
 
     def __post_init__(self) -> None:
         self._cluster = ClusterSteps(self.session)
+        self._guard = JobGuard(self._cluster, self.work, self.loans, may_pause=self.stays, config=self.last_config)
         self._span = Span(self._cluster, OwedStarts(Records(self.session)), self.work.guest)
         self._steps = StepRunner(self._carry_out())
 
@@ -128,17 +139,22 @@ class DiskMover:
 
         :raises MobilityError: the work has failed for good; the error says where the disks are now.
         """
+        self.loans.keep_alive()
         self._steps.poll()
 
     def _carry_out(self) -> Steps:
         """Move the disks that need no shutdown, and then the others while the guest is off."""
         work = self.work
         try:
+            yield from self._await_end_of_old_replicas()
             if not work.restart:
                 yield from self._move_disks()
-                if work.stops and not work.is_cut_short:
-                    yield from self._await_ready()
-                    work.restart = not work.is_cut_short
+            if work.restarts and not work.is_cut_short:
+                # Nothing is awaited while the guest is off.
+                yield from self._guard_jobs(work.steps)
+            if work.stops and not work.restart and not work.is_cut_short:
+                yield from self._await_ready()
+                work.restart = not work.is_cut_short
             if work.restart:
                 yield from self._span.while_off(self._move_while_off())
         except MobilityError as error:
@@ -148,6 +164,21 @@ class DiskMover:
             work.over = True
             work.was_started = self._span.was_off
             work.warnings += self._span.warnings
+
+    # ------------------------------------------------------------ replication
+
+    def _await_end_of_old_replicas(self) -> Steps:
+        work = self.work
+        for old in work.old_replicas:
+            self._doing = "waiting"
+            self.loans.give_back()
+            yield from await_deletion(self._cluster, work.guest, work.request.storage, old)
+
+    def _guard_jobs(self, steps: Sequence[DiskStep]) -> Steps:
+        self._doing = "waiting"
+        yield from self._guard.protect([step for step in steps if step.task is None])
+        for step in steps:
+            step.is_guarded = True
 
     # ------------------------------------------------------------ moves by others
 
@@ -264,6 +295,8 @@ class DiskMover:
                 yield from self._follow_copy(step, Upid.parse(step.task))
             elif step.renamed:
                 yield from self._rename(step)
+            elif not step.is_guarded:
+                yield from self._guard_jobs([step])
             elif not (yield from self._cluster.ask(self._request_copy, step)):
                 yield from self._await_other_move()
         if work.afterwards is not None:
@@ -301,8 +334,14 @@ class DiskMover:
         work, ask, clock = self.work, self._cluster.ask, self.session.clock
         log = tasks.TaskLog(upid)
         self.progress = Progress()
+        has_looked_ahead = work.restart
         yield POLL
         while (status := (yield from ask(self._poll_copy_task, log))).running:
+            # The rate so far says little, because holes are skipped.
+            left = self.progress.total - self.progress.done
+            if not has_looked_ahead and self.progress.total and left < ENDS_SOON * work.cost.rate:
+                has_looked_ahead = True
+                yield from ask(self._guard.pause_ahead, work.steps)
             yield max(SHORT, min(self.longest, self.progress.eta or POLL))
         why = tasks.failure_cause(log.lines, status.exitstatus) if status.bad else ""
         settled_at = clock.monotonic() + SETTLE

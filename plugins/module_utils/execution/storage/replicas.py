@@ -22,20 +22,21 @@ from ...model.cluster.resources import Guest
 from ...model.replication.jobs import ReplicationJob
 from ...work.report import Report
 from ..locate import read_resources
+from ..replication.paused import as_unpaused
 from ..replication.read import check_rights, read_verdicts
 from ..replication.runs import AwaitedRun, run_jobs, why_not_repaired
 
 
 def lacks_moved_disks(session: Session, guest: Guest) -> bool:
     """Return whether a replica may still lack a disk that has moved, as after an interrupted task."""
-    replicas = read_verdicts(session, [job.id for job in _jobs_behind_last_move(session, guest)]).values()
+    replicas = read_verdicts(session, [job.id for job in jobs_behind_last_move(session, guest)]).values()
     # The target already lists a volume that it is still receiving.
     return any(replica.missing or replica.unsure or replica.job.running for replica in replicas)
 
 
-def _jobs_behind_last_move(session: Session, guest: Guest) -> tuple[ReplicationJob, ...]:
+def jobs_behind_last_move(session: Session, guest: Guest) -> tuple[ReplicationJob, ...]:
     """Return the jobs that have not run since the guest's last disk move."""
-    jobs = _enabled(read.replication_jobs(session, guest))
+    jobs = _enabled(as_unpaused(session, read.replication_jobs(session, guest)))
     if not jobs:
         return ()
     moves = guest_history(session, guest.vmid, guest.node).of_type(*DISK_MOVES).succeeded()

@@ -30,6 +30,7 @@ class DiskRequest:
     :ivar timeout: the time limit in seconds; 0 for none.
     :ivar only_new_id: whether nothing may be copied, even if the two IDs would store new volumes differently.
     :ivar awaits_jobs: whether the guest's jobs are run and waited for in any case. Their runs delete the old replicas.
+    :ivar later_replicas: the nodes that get a job for the guest after the move.
     :ivar planned: the definition that the ZFS target will have, in the form of ``GET /storage``; only for a check.
     :ivar foreseen: the cluster after the steps that come first, such as a migration; only for a check.
     :ivar other_formats: what takes the place of ``format`` for single disks, by key; see :mod:`formats`.
@@ -50,6 +51,7 @@ class DiskRequest:
     on_timeout: str = "leave"
     only_new_id: bool = False
     awaits_jobs: bool = False
+    later_replicas: frozenset[str] = frozenset()
     planned: Mapping[str, Any] | None = field(default=None, compare=False)
     foreseen: ClusterState | None = field(default=None, compare=False)
     other_formats: Mapping[str, str | None] = field(default_factory=dict, compare=False)

@@ -4,14 +4,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
 from ...model.cluster.resources import Guest
+from ...model.moves.disk_move import OldVolumes
 from ...model.storage.disk import Disk
 from ...planning.placement.cost import Cost, cost_of_copy
 from ...planning.placement.rate_limit import RateLimit
+from ...planning.storage.first_copies import SendOrder
 from .request import DiskRequest
 
 
@@ -24,6 +26,7 @@ class DiskStep:
     :ivar renamed: whether only the storage ID changes, and nothing is copied.
     :ivar bytes: what is expected to be copied.
     :ivar offline: whether the disk has to wait for the shutdown of its guest. Such disks come last.
+    :ivar is_guarded: whether the guest's replication jobs have been kept away from the move.
     :ivar task: the UPID of the task that moves the disk.
     :ivar asked_at: the time on the monotonic clock when the move was requested.
     :ivar tries: how often another change of the guest came first.
@@ -34,6 +37,7 @@ class DiskStep:
     renamed: bool = False
     bytes: int = 0
     offline: bool = False
+    is_guarded: bool = False
     task: str | None = None
     adopted: bool = False
     asked_at: float = 0.0
@@ -55,6 +59,8 @@ class DiskWork:
     :ivar on_target: the guest's volumes on the target before the first copy; None if that is unknown.
     :ivar limit: the lowest bandwidth limit for the copies.
     :ivar replicates: whether replication jobs have to copy the moved disks.
+    :ivar send_order: what says whether a run of those jobs can break them.
+    :ivar old_replicas: the volumes that those jobs have to delete before a copy gets their names.
     :ivar afterwards: a function that completes the change of the storage ID while the guest is off. If it fails, the
         work fails too.
     """
@@ -75,6 +81,8 @@ class DiskWork:
     afterwards: Callable[[], object] | None = None
     on_target: frozenset[str] | None = None
     replicates: bool = False
+    send_order: SendOrder = field(default_factory=SendOrder)
+    old_replicas: Sequence[OldVolumes] = ()
     limit: RateLimit = field(default_factory=RateLimit)
 
     @property

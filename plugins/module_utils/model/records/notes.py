@@ -41,6 +41,8 @@ class NoteKind(enum.Enum):
     """Guests that ran when ``migrate`` began."""
     STALE_PAGES = "pages-of-"
     """A node that has to drop its page cache once a container has left it."""
+    JOBS = "jobs-of-"
+    """What a task has borrowed of the replication jobs of a guest."""
     RESTART = "restart-of-"
     """A guest that was asked to shut down, and whose start no record of work owes."""
 

@@ -24,13 +24,16 @@ from ...model.records.record import (
     FAILBACK_OFF,
     FROM_HA,
     HELD,
+    LIMITED,
     MAINTENANCE_MODE,
     NOOUT,
+    PAUSED,
     RULE_DISABLED,
     cordoned_nodes,
 )
 from ...model.records.recovery import holding_recovery_node, recover_node_command
 from ..placement.relaxing import members_sharing_a_node
+from .jobs import has_failed_over
 from .loan import AUTO_REBALANCE, Loan
 from .surroundings import Surroundings
 
@@ -336,6 +339,45 @@ class HeldJob(LoanKind):
         return found
 
 
+class PausedJob(HeldJob):
+    """A job that is disabled so that no run loses a volume to a disk move."""
+
+    def is_in_force(self, loan: Loan, now: Surroundings) -> bool:
+        return loan.subject in now.jobs and now.jobs[loan.subject].disabled
+
+    def objection(self, loan: Loan, now: Surroundings) -> Objection | None:
+        job = now.jobs[loan.subject]
+        if objection := super().objection(loan, now):
+            return objection
+        if not job.seen:
+            return _offline(job.source)
+        if has_failed_over(job, loan):
+            why = f"guest {job.guest} has failed over since, and {job.target} may have newer data"
+            return Objection(why, "recover_node has kept that data, or it is not needed")
+        if job.guest in now.moving_disks:
+            return Objection(f"a disk of guest {job.guest} is still moving", "that move has ended")
+        return None
+
+    def advice(self, loans: Sequence[Loan], now: Surroundings) -> dict[str, str]:
+        return {f"the replication job {loan.subject} stays disabled": f"pvesr enable {loan.subject}" for loan in loans}
+
+
+class JobRate(LoanKind):
+    def is_in_force(self, loan: Loan, now: Surroundings) -> bool:
+        return loan.subject in now.jobs and now.jobs[loan.subject].rate == int(loan.detail)
+
+    def objection(self, loan: Loan, now: Surroundings) -> Objection | None:
+        # A run keeps the rate with which it has begun.
+        return None
+
+    def advice(self, loans: Sequence[Loan], now: Surroundings) -> dict[str, str]:
+        found = {}
+        for loan in loans:
+            what = f"the replication job {loan.subject} stays limited to {loan.detail} MB/s"
+            found[what] = f"pvesr update {loan.subject} --delete rate"
+        return found
+
+
 KINDS: Mapping[str, LoanKind] = {
     MAINTENANCE_MODE: MaintenanceMode(),
     FROM_HA: HaState(),
@@ -345,6 +387,8 @@ KINDS: Mapping[str, LoanKind] = {
     FAILBACK_OFF: Failback(),
     BALANCER_OFF: Balancer(),
     HELD: HeldJob(),
+    LIMITED: JobRate(),
+    PAUSED: PausedJob(),
 }
 """The kinds in the order in which they are given back."""
 

@@ -17,8 +17,10 @@ from ...model.records.record import (
     FAILBACK_OFF,
     FROM_HA,
     HELD,
+    LIMITED,
     MAINTENANCE_MODE,
     NOOUT,
+    PAUSED,
     REMINDER,
     RETURN_LIMIT,
     RULE_DISABLED,
@@ -42,6 +44,8 @@ _STORED = {
     RULE_DISABLED: rf"({_NAME})()",
     FAILBACK_OFF: rf"({_SID})(?: ({_NAME}))?",
     HELD: rf"(\d+-\d+)(?: for ({_NAME}))?",
+    PAUSED: rf"(\d+-\d+) ({_NAME} \d+)",
+    LIMITED: r"(\d+-\d+) (\d+)",
 }
 """The subject and the detail in the text of each kind's flag. Other texts are ignored, because they become commands."""
 _IN_PROGRESS_OF_UPGRADE = (MAINTENANCE_MODE, FROM_HA, BOOT_OPTIONS, NOOUT)
@@ -53,8 +57,8 @@ class Loan:
     """One borrowed setting.
 
     :ivar subject: the node, HA resource, VMID, OSD, key of ``crs``, rule or job.
-    :ivar detail: the HA state or the options from before, the HA group that has the failback, or the storage ID that a
-        job waits for.
+    :ivar detail: the HA state or the options from before, the HA group that has the failback, the storage ID that a
+        job waits for, its node and last run before a pause, or its rate in MB/s.
     :ivar work: the kind of the record that owes it.
     :ivar node: the node for which it was borrowed, if there is one.
     """
@@ -79,8 +83,8 @@ class Loan:
 
 
 def loans_of(record: WorkRecord) -> list[Loan]:
-    """Return what a record of work, or the note of abandoned work, has borrowed."""
-    if record.kind == REMINDER and note_kind(record) is not NoteKind.BORROWED:
+    """Return what a record of work, or a note of loans, has borrowed."""
+    if record.kind == REMINDER and note_kind(record) not in (NoteKind.BORROWED, NoteKind.JOBS):
         return []
     found: list[Loan] = []
     flags = record.flags

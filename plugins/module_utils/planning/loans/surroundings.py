@@ -36,6 +36,7 @@ class Surroundings:
     :ivar is_ending: whether the work migrates and reboots nothing more.
     :ivar ha_nodes: the state of each node in HA.
     :ivar migrating: the VMIDs of the guests with a running migration, of those that are concerned.
+    :ivar moving_disks: the same for a running disk move.
     :ivar exempt_from_balancer: the VMIDs of the HA resources with ``auto-rebalance=0``.
     :ivar jobs: the replication jobs by ID, as the nodes of their guests run them.
     :ivar options: the options of the guests that are concerned, by VMID, as far as they can be read.
@@ -51,6 +52,7 @@ class Surroundings:
     rules: tuple[HaRule, ...] = ()
     ha_nodes: Mapping[str, Maintenance] = field(default_factory=dict)
     migrating: frozenset[int] = frozenset()
+    moving_disks: frozenset[int] = frozenset()
     crs: Mapping[str, str] = field(default_factory=dict)
     exempt_from_balancer: frozenset[int] = frozenset()
     jobs: Mapping[str, ReplicationJob] = field(default_factory=dict)

@@ -1,0 +1,180 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Borrows settings of a guest's replication jobs for one task: their pause during disk moves, and a rate.
+
+Such a task has no record of work, so the loans are in a note. Any later task gives back those of a dead one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from contextlib import closing
+from dataclasses import dataclass, field, replace
+
+from ...api.errors import MobilityError, PermissionDenied, TransientError
+from ...api.session import Session
+from ...common.ignoring import ignoring, log_ignored
+from ...model.cluster.resources import Guest
+from ...model.records.notes import NoteKind
+from ...model.records.record import LIMITED, PAUSED, REMINDER, WorkRecord
+from ...model.replication.jobs import ReplicationJob
+from ...planning.loans.jobs import pause_of
+from ...planning.loans.loan import Loan, loans_of, without_loans
+from ...planning.replication.replica_set import JobChange
+from ...work.owner import ENDED_RUNS, NotOwner
+from ...work.record import Lease, Records
+from ..replication.read import check_rights
+from ..replication.writes import require_target_unused, write_job_change
+from .give_back import give_back
+from .lender import Lender
+
+_FRESH_S = 60.0
+"""The age up to which a reading of the records shows all notes of dead tasks that matter."""
+
+
+def may_change_jobs(session: Session, guest: Guest) -> bool:
+    """Return whether the user may change and run the replication jobs of a guest."""
+    with ignoring(PermissionDenied):
+        check_rights(session, [guest])
+        return True
+    return False
+
+
+@dataclass(slots=True)
+class JobLoans:
+    """The loans of one task on the jobs of one guest. As a context manager, it gives them back at the end.
+
+    :ivar check: whether this is check mode, in which nothing is written.
+    :ivar has_given_back: whether a job has got a setting back, or would in check mode.
+    :ivar warnings: a sentence for each thing that stays borrowed.
+    """
+
+    session: Session
+    vmid: int
+    check: bool = False
+    has_given_back: bool = False
+    warnings: list[str] = field(default_factory=list)
+    _lease: Lease | None = None
+
+    def __enter__(self) -> JobLoans:
+        return self
+
+    def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
+        with closing(self):
+            if error is None or (isinstance(error, MobilityError) and not isinstance(error, NotOwner)):
+                self.give_back()
+        if isinstance(error, MobilityError):
+            error.message = " ".join([error.message, *self.warnings])
+
+    def pause(self, jobs: Sequence[ReplicationJob]) -> bool:
+        """Disable these jobs, and return whether that has worked. An earlier task may have paused some already."""
+        enabled = [job for job in jobs if not job.disabled]
+        changes = [JobChange(job, replace(job, disabled=True)) for job in enabled]
+        return self._borrow(map(pause_of, enabled), changes)
+
+    def limit(self, job: ReplicationJob, rate: int) -> bool:
+        """Give a job without a rate one in MB/s, and return whether that has worked."""
+        return self._borrow([Loan(LIMITED, job.id, str(rate))], [JobChange(job, replace(job, rate=rate))])
+
+    def keep_alive(self) -> None:
+        """Show other tasks that this one is at work. One that has taken the note over gives the loans back."""
+        try:
+            if self._lease is not None:
+                self._lease.keep_alive()
+        except NotOwner:
+            self.close()
+        except MobilityError as error:
+            log_ignored(error)
+
+    def give_back(self) -> None:
+        """Give back the loans of this task, and those of a dead one. What has to stay becomes a warning."""
+        self.warnings.clear()
+        self.keep_alive()
+        is_owed = self._lease is not None
+        with ignoring(MobilityError):
+            is_owed = is_owed or self._can_settle_for_dead_task()
+        try:
+            if is_owed:
+                self._give_back_own()
+        except MobilityError as error:
+            what = f"The replication jobs of guest {self.vmid} may not have their settings back"
+            self.warnings.append(f"{what} ({error.message.rstrip('.')}): see pve.mobility.status.")
+        self.close()
+
+    def close(self) -> None:
+        """Stop working on the note. What it still has is left to the next task."""
+        if self._lease is not None:
+            ENDED_RUNS.add(self._lease.owner.run)
+            self._lease = None
+
+    def _borrow(self, loans: Iterable[Loan], changes: Sequence[JobChange]) -> bool:
+        """Record the loans, and then make their changes."""
+        try:
+            for change in changes:
+                # What the gate would not let us undo is not begun.
+                require_target_unused(self.session, JobChange(change.after, change.before), "keep")
+            lease = self._require_lease()
+            Lender(lease.records, lambda: lease).record(loans)
+            for change in changes:
+                write_job_change(self.session, change)
+        except (NotOwner, TransientError):
+            raise
+        except MobilityError as error:
+            log_ignored(error)
+            return False
+        return True
+
+    def _require_lease(self) -> Lease:
+        self.keep_alive()
+        if self._lease is None:
+            subject = NoteKind.JOBS.subject(self.vmid)
+            self._lease = Records(self.session).acquire(REMINDER, subject, take_over=True, discard=True)
+        return self._lease
+
+    def _can_settle_for_dead_task(self) -> bool:
+        """Return whether there is a note of another task from which something can be settled now."""
+        records = Records(self.session)
+        if self._note_in(records.all(_FRESH_S)) is None or (note := self._note_in(records.all())) is None:
+            return False
+        if records.is_running(note):
+            what = f"A task of {note.who} has changed replication jobs of guest {self.vmid} for a while"
+            self.warnings.append(f"{what}. If it is dead, run this again in five minutes.")
+            return False
+        outlook = give_back(Lender(records, None), loans_of(note))
+        if not self.check and (outlook.settled or not outlook.owed):
+            return True
+        self.has_given_back |= bool(outlook.given)
+        self.warnings += outlook.sentences()
+        return False
+
+    def _note_in(self, records: Iterable[WorkRecord]) -> WorkRecord | None:
+        subject = NoteKind.JOBS.subject(self.vmid)
+        return next((note for note in NoteKind.JOBS.among(records) if note.subject == subject), None)
+
+    def _give_back_own(self) -> None:
+        with self._require_lease() as lease:
+            lender = Lender(lease.records, lambda: lease)
+            returns = give_back(lender, loans_of(lease.record), tolerated=(PAUSED, LIMITED))
+            self.has_given_back |= bool(returns.given)
+            self.warnings += returns.sentences()
+            lease.release(flags=without_loans(lease.record.flags, returns.settled))
+
+
+def give_back_job_loans(session: Session, vmid: int | None = None, *, check: bool = False) -> tuple[bool, list[str]]:
+    """Give back what dead tasks have borrowed of jobs. Return whether there was something, and warnings.
+
+    :param vmid: the one guest whose jobs are meant; None for all, which the user has to see.
+    """
+    vmids = [vmid] if vmid is not None else _guests_with_notes(session)
+    found = [JobLoans(session, guest, check) for guest in vmids]
+    for loans in found:
+        with closing(loans):
+            loans.give_back()
+    return any(loans.has_given_back for loans in found), [text for loans in found for text in loans.warnings]
+
+
+def _guests_with_notes(session: Session) -> list[int]:
+    with ignoring(MobilityError):
+        about = map(NoteKind.JOBS.about, NoteKind.JOBS.among(Records(session).all(_FRESH_S)))
+        return [int(vmid) for vmid in about if vmid.isdecimal()]
+    return []
