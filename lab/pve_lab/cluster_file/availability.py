@@ -210,10 +210,11 @@ def _job(name: str, spec: Map, cluster: Cluster, guest: Guest, runs: list[_Run])
     synced = (
         0 if last_sync in ("never", None) else now - int(Map(spec.where, {"last_sync": last_sync}).age("last_sync"))
     )
+    storages = {storage for storage, _volume in guest.volumes.values() if not cluster.storages.is_shared(storage)}
     state: dict[str, Any] = {
         "last_sync": synced, "last_try": now - int(last_try_age) if last_try_age is not None else synced,
         "last_iteration": synced, "last_node": guest.node.name, "duration": duration, "fail_count": fail_count,
-        "storeid_list": sorted({storage for storage, _volume in guest.volumes.values()}),
+        "storeid_list": sorted(storages),
     }  # fmt: skip
     if fail_count:
         state["error"] = error or "command 'set -o pipefail && pvesm export' failed: exit code 255"

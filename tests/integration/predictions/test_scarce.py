@@ -26,3 +26,14 @@ def test_a_guest_only_recovers_where_it_has_all(add, standby, runs):
     lab = Lab.from_dict(cluster)
     lab.advance(60)
     assert runs_after_failure(lab, 100, standby) == runs
+
+
+def test_a_job_works_although_its_target_lacks_a_shared_storage_of_the_guest():
+    """A job only remembers the storages of the volumes that it sends (pve-guest-common Replication.pm:replicate)."""
+    guest = {"node": "pve1", "scsi0": "tank:1G", "replicate": ["pve2"]}
+    storages = {"tank": {"type": "zfspool", "pool": "tank"}}
+    cluster = {"nodes": ["pve1", "pve2"], "storages": storages, "guests": {100: guest}}
+    scarce.shared_disk(cluster, guest, ["pve1"])
+    lab = Lab.from_dict(cluster)
+    lab.advance(1000)
+    assert lab.get("/nodes/pve1/replication/100-0/status")["fail_count"] == 0
