@@ -78,7 +78,7 @@ def draw(seed):
     guest = case.cluster["guests"][GUEST]
     boot = "rootfs" if "rootfs" in guest else "scsi0"
     now = {"node": guest["node"], "storage": guest[boot].partition(":")[0], "replicas": guest.get("replicate", [])}
-    _add_disks(rng, guest, now["storage"])
+    add_disks(rng, guest, now["storage"])
     kind = rng.choice([*["nightly"] * 5, *["near"] * 10, "pool", "pool", "successor"])
     wish = _nightly_wish(rng, now) if kind == "nightly" else _near_wish(rng, case, now)
     past = _past(rng, case.cluster["nodes"], now, boot)
@@ -95,7 +95,7 @@ def draw(seed):
     return Story(case, past, _tasks(rng, guest, now, wish), kind == "nightly")
 
 
-def _add_disks(rng, guest, storage):
+def add_disks(rng, guest, storage):
     if "rootfs" not in guest:
         guest |= {"cloudinit": storage} if rng.random() < 0.25 else {}
         guest |= {"efidisk": storage} if rng.random() < 0.15 else {}

@@ -181,6 +181,8 @@ def unfulfilled(case, lab, before):
     storages = {key: case.wish.get("storage", volid.partition(":")[0]) for key, volid in old_disks.items()}
     if (node, runs_on) != (wanted_node, (wanted_node,) * len(ran)):
         yield f"it is on {node}, and runs on {runs_on}"
+    # An unused disk may be on any storage.
+    storages |= {key: volid.partition(":")[0] for key, volid in disks.items() if key.startswith("unused")}
     if {key: volid.partition(":")[0] for key, volid in disks.items()} != storages:
         yield f"its disks are {disks}"
     if targets != sorted(set(case.wish.get("replicas", swapped)) - {wanted_node}):
