@@ -153,6 +153,7 @@ from ..module_utils.argument_spec import spec
 from ..module_utils.execution.drift.apply import Confirm
 from ..module_utils.execution.drift.apply import run as repair
 from ..module_utils.execution.drift.wanted import WANTED_OPTIONS
+from ..module_utils.execution.loans.jobs import with_jobs_given_back
 from ..module_utils.execution.move.policy import WHOLE
 from ..module_utils.execution.power.left_off import remembering_left_off
 from ..module_utils.inputs.host_facts import port_speeds
@@ -183,7 +184,7 @@ def work(call: Call, confirm: Confirm | None = None, how_to_allow: str = "") -> 
         confirm=confirm if call.params["ask"] else None,
         how_to_allow=how_to_allow,
     )
-    return remembering_left_off(call.session, run)
+    return with_jobs_given_back(call.session, partial(remembering_left_off, call.session, run), check=call.check)
 
 
 if __name__ == "__main__":

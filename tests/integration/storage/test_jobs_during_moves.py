@@ -9,7 +9,9 @@ import pytest
 
 from pve_lab.guests.replication.jobs import jobs
 from tests.helpers.by_token import sh, succeeds, task
+from tests.helpers.drift_case import exported
 from tests.helpers.wire import scratch
+from tests.integration.drift.apply_case import applied
 from tests.integration.storage.replicated_case import (
     CONTAINER,
     VM,
@@ -198,6 +200,29 @@ def test_after_a_kill_before_any_write_the_next_task_gets_the_job_going():
         assert left_behind(lab) == []
         assert_job_works(lab)
     assert number > 5
+
+
+def test_a_policy_gives_the_job_back():
+    lab = killed_between_the_disks()
+    assert succeeds(lab, "replication_policy", rules=[{"query": "vmid", "replicas": ["pve1", "pve2"]}])["changed"]
+    assert left_behind(lab) == []
+    assert_job_works(lab)
+
+
+def test_apply_gives_the_job_back():
+    lab = start()
+    wanted = exported(lab)
+    kill(lab, lambda: move(lab), lambda _method, path: path.endswith("/move_disk") and is_paused(lab))
+    assert applied(lab, wanted)[0]["changed"]
+    assert left_behind(lab) == []
+    assert_job_works(lab)
+
+
+def test_a_job_that_the_user_disables_after_the_kill_stays_so():
+    lab = killed_between_the_disks()
+    succeeds(lab, "replication_job", guest="db", target="pve2", enabled=False)
+    moves(lab, "scsi0")
+    assert is_paused(lab)
 
 
 def test_the_job_stays_paused_while_a_move_outlasts_its_task():

@@ -7,9 +7,10 @@ Such a task has no record of work, so the loans are in a note. Any later task gi
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import closing
 from dataclasses import dataclass, field, replace
+from typing import Any
 
 from ...api.errors import MobilityError, PermissionDenied, TransientError
 from ...api.session import Session
@@ -23,8 +24,10 @@ from ...planning.loans.loan import Loan, loans_of, without_loans
 from ...planning.replication.replica_set import JobChange
 from ...work.owner import ENDED_RUNS, NotOwner
 from ...work.record import Lease, Records
+from ..locate import find_guest, read_resources
 from ..replication.read import check_rights
 from ..replication.writes import require_target_unused, write_job_change
+from ..rights import read_rights_on
 from .give_back import give_back
 from .lender import Lender
 
@@ -160,21 +163,34 @@ class JobLoans:
             lease.release(flags=without_loans(lease.record.flags, returns.settled))
 
 
-def give_back_job_loans(session: Session, vmid: int | None = None, *, check: bool = False) -> tuple[bool, list[str]]:
+def give_back_job_loans(session: Session, guest: str | None = None, *, check: bool = False) -> tuple[bool, list[str]]:
     """Give back what dead tasks have borrowed of jobs. Return whether there was something, and warnings.
 
-    :param vmid: the one guest whose jobs are meant; None for all, which the user has to see.
+    :param guest: the ID or name of the one guest whose jobs are meant; None for all.
     """
-    vmids = [vmid] if vmid is not None else _guests_with_notes(session)
-    found = [JobLoans(session, guest, check) for guest in vmids]
+    found = [JobLoans(session, vmid, check) for vmid in _guests_with_notes(session, guest)]
     for loans in found:
         with closing(loans):
             loans.give_back()
     return any(loans.has_given_back for loans in found), [text for loans in found for text in loans.warnings]
 
 
-def _guests_with_notes(session: Session) -> list[int]:
+def with_jobs_given_back(
+    session: Session, run: Callable[[], dict[str, Any]], guest: str | None = None, *, check: bool
+) -> dict[str, Any]:
+    """Return the result of a module that judges jobs, and so first gives them their own settings back."""
+    has_given_back, warnings = give_back_job_loans(session, guest, check=check)
+    session.written.warnings += warnings
+    result = run()
+    return result | {"changed": result["changed"] or has_given_back}
+
+
+def _guests_with_notes(session: Session, guest: str | None) -> list[int]:
     with ignoring(MobilityError):
         about = map(NoteKind.JOBS.about, NoteKind.JOBS.among(Records(session).all(_FRESH_S)))
-        return [int(vmid) for vmid in about if vmid.isdecimal()]
+        vmids = [int(vmid) for vmid in about if vmid.isdecimal()]
+        if vmids and guest is not None:
+            return list({find_guest(read_resources(session), guest).vmid}.intersection(vmids))
+        # The jobs of a hidden guest would look as if they were gone.
+        return [vmid for vmid in vmids if read_rights_on(session, f"/vms/{vmid}").may(f"/vms/{vmid}", "VM.Audit")]
     return []

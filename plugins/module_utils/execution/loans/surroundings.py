@@ -37,7 +37,7 @@ from ...planning.replication.replica_set import effective_jobs
 from ...work.record import Records
 from ..locate import read_resources
 from ..node.ceph import read_ceph_of
-from ..replication.read import guest_of, read_jobs
+from ..replication.read import guest_of
 
 
 def read_surroundings(records: Records, loans: Sequence[Loan], own: WorkRecord | None = None) -> Surroundings:
@@ -81,12 +81,13 @@ def _with_details(session: Session, loans: Sequence[Loan], now: Surroundings) ->
 
 def _with_running_jobs(session: Session, loans: Sequence[Loan], now: Surroundings) -> Surroundings:
     """Return the surroundings with the jobs as the nodes of their guests report them, and with their disk moves."""
-    jobs: dict[str, ReplicationJob] = {}
+    jobs = _read_jobs(session, now)
     moving = set()
     for guest in filter(None, map(now.guest, {str(guest_of(loan.subject)) for loan in loans})):
-        jobs |= read_jobs(session, guest, guest.node in now.online)
-        if guest.node in now.online and guest_history(session, guest.vmid, guest.node).of_type(*DISK_MOVES).running():
-            moving.add(guest.vmid)
+        if guest.node in now.online:
+            jobs |= {job.id: job for job in read.replication_jobs(session, guest)}
+            if guest_history(session, guest.vmid, guest.node).of_type(*DISK_MOVES).running():
+                moving.add(guest.vmid)
     return replace(now, jobs=jobs, moving_disks=frozenset(moving))
 
 
