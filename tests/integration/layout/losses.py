@@ -100,8 +100,12 @@ def without_task(story):
 def consented(before, accepted):
     """Return the marks whose loss a consent has named. None names what the guest itself has."""
     disks = {marks.disk_of(mark) for mark in before.own}
-    consents = {mark: NEWER_DATA if marks.disk_of(mark) in disks else ONLY_COPY for mark in before.holders}
-    return {mark for mark, consent in consents.items() if consent in accepted} - before.own
+    newer = {mark for mark in before.holders if marks.disk_of(mark) in disks} - before.own
+    missing = {mark for mark in before.holders if marks.disk_of(mark) not in disks}
+    # A replica goes as a whole, also if the guest only lacks one of its disks.
+    if missing and ONLY_COPY in accepted:
+        return missing | newer
+    return newer if NEWER_DATA in accepted else set()
 
 
 def lost_data(before, future, control, accepted):
@@ -154,9 +158,13 @@ class Handover:
         alive = {name for name, node in lab.cluster.nodes.items() if node.up}
         targets = {before.jobs[name] for name in before.working} & alive
         complete = (name for name in targets if all(lab.cluster.storages.find(volid, name) for volid in before.volumes))
-        self.copies = [marks.marks_on(lab, name) & before.in_use for name in complete if before.volumes]
+        self.copies = [self._marks(name) for name in complete if before.volumes]
         self.is_early = False
         self.writes = 0
+
+    def _marks(self, node):
+        volumes = (self.lab.cluster.storages.find(volid, node) for volid in self.before.volumes)
+        return {mark for volume in volumes for mark in volume.data.split()} & self.before.in_use
 
     def look(self):
         self.writes += 1
@@ -205,8 +213,11 @@ def judge(story, tell=lambda _text: None):
     future = Future(lab)
     tell(f"later: {state_of(lab)}")
     control = cache(lambda: without_task(story))
-    wrong = [*lost_data(before, future, control, accepted), *broken_jobs(before, future.later, control)]
-    if wants_replica(story) and LAST_REPLICA not in accepted:
+    wrong = list(lost_data(before, future, control, accepted))
+    may_break = any("for good" in refusal for refusal in ends[:-1])
+    if not may_break:
+        wrong += broken_jobs(before, future.later, control)
+    if wants_replica(story) and LAST_REPLICA not in accepted and not may_break:
         wrong += lost_replicas(story, before, future.later, control)
         wrong += ["a working replica has gone before its successor had its data"] * handover.is_early
     return end, [f"{story.tasks[0][0]}: {fault}" for fault in wrong]
