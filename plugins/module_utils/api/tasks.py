@@ -134,7 +134,8 @@ _GENERAL = re.compile(
 """The part of an error that only refers to the lines before it."""
 _NO_CAUSE = re.compile(
     r"^(?:\[\S+\] )?(?:ERROR: )?command '.*' failed: (?:exit code|got signal)"
-    r"|send/receive failed|failed to read from stream|': broken pipe|signal received|locale|^WARN|^rsync error"
+    r"|send/receive failed|failed to read from stream|': broken pipe|signal received|locale|^rsync error"
+    r"|^WARN(?!.*(?:Input/output|I/O) error)"
     r"|importing with a different name|conntrack|logical volume .* (?:created|removed)|writing to tunnel failed"
     r"|^tar: Exiting|old backup job",
     re.IGNORECASE,

@@ -28,6 +28,12 @@ def check_only_own_node(guest: Guest, node: str, jobs: Collection[str]) -> Itera
         ).unless_accepted()
 
 
+def looks_like_failover(node: str, listed: Collection[str], replicas: Collection[str]) -> bool:
+    """Return whether a list of replicas was right until the guest came to ``node``: it lacks only one former node."""
+    others = set(listed) - {node}
+    return node in listed and others < set(replicas) and len(replicas) == len(others) + 1
+
+
 def check_rule_fits_replicas(state: ClusterState) -> Iterator[Finding]:
     """Report an HA rule that lets HA take a replicated guest to a node without its disks, once all nodes are online.
 

@@ -1,15 +1,23 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Checks the removal of a replica, or of its storage."""
+"""Checks what deletes or overwrites a replica, which may hold data that exists nowhere else."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 from ..common.quantity import join_with_and
 from ..model.cluster.resources import Guest
-from .finding import Finding, block
+from ..model.records.recovery import keep_writes_remedy
+from ..model.replication.jobs import ReplicationJob
+from ..model.replication.replica_failure import repair_command
+from ..model.verdicts.replica import Replica, explain_failover, has_failed_over
+from .finding import Finding, Kind, Severity, block
+
+ONLY_COPY = Kind("replica-only-copy", Severity.BLOCK)
+NEWER_DATA = Kind("replica-newer-data", Severity.BLOCK)
+FAILED_OVER = Kind("guest-failed-over", Severity.WARN)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -44,3 +52,55 @@ def check_last_copy(loss: ReplicaLoss) -> Iterator[Finding]:
             guest=guest.vmid,
             node=guest.node,
         )
+
+
+def check_replica_deleted(guest: Guest, replica: Replica, offline: Collection[str]) -> Iterator[Finding]:
+    """Report the deletion of a replica that may have the only copy of a disk, or the newest."""
+    job = replica.job
+    keep = f"remove job {job.id} with replication_job and cleanup: keep"
+    if replica.irreplaceable:
+        keys = [disk.key for disk in replica.irreplaceable]
+        yield ONLY_COPY.found(
+            f"{job.source} lacks or cannot read {join_with_and(keys)} of {guest.label}, so the replica on"
+            f" {replica.node} may be the only good copy",
+            f"first restore the guest as pve.mobility.status says, or {keep}",
+            guest=guest.vmid,
+            node=replica.node,
+            job=job.id,
+            keys=keys,
+        ).unless_accepted()
+    elif replica.newer:
+        yield _newer_data_finding(guest, replica, offline, "deleted", f"to keep them, {keep}")
+
+
+def check_replica_overwritten(
+    guest: Guest, replica: Replica, offline: Collection[str], holders: Sequence[str]
+) -> Iterator[Finding]:
+    """Report a run of a job that would overwrite what a failed node may have written last.
+
+    :param holders: all nodes that are to have the data of the guest.
+    """
+    if replica.newer:
+        keep = f"set them aside, which needs SSH (`{repair_command(guest.vmid, holders)}`)"
+        yield _newer_data_finding(guest, replica, offline, "overwritten", keep)
+
+
+def _newer_data_finding(guest: Guest, replica: Replica, offline: Collection[str], fate: str, keep: str) -> Finding:
+    job = replica.job
+    why = f"job {job.id} is disabled, and has never run from {job.source}" if job.seen else "it has unsent writes"
+    return NEWER_DATA.found(
+        f"{guest.label} may have failed over from {replica.node} ({why}), and its last writes there would be {fate}",
+        keep_writes_remedy(replica.node) if replica.node in offline else keep,
+        guest=guest.vmid,
+        node=replica.node,
+        job=job.id,
+        volids=list(replica.newer),
+    ).unless_accepted()
+
+
+def check_failed_over(guest: Guest, jobs: Iterable[ReplicationJob], offline: Collection[str]) -> Iterator[Finding]:
+    """Report a guest whose last writes on a dead node are destroyed when that node is back."""
+    for job in jobs:
+        if has_failed_over(job, offline):
+            failure = explain_failover(job, guest.label)
+            yield FAILED_OVER.found(failure.cause, failure.cure, guest=guest.vmid, node=job.target, job=job.id)

@@ -21,8 +21,9 @@ from ..model.replication.schedule import longest_gap
 from ..model.state import ClusterState
 from ..model.storage.disk import Disk, DiskKind
 from ..model.storage.storage_types import ZFS
-from ..model.verdicts.replica import Evidence, Replica, judge_replica
+from ..model.verdicts.replica import Evidence, Replica, has_failed_over, judge_replica
 from .finding import Finding, Kind, Severity
+from .replica_loss import check_failed_over, check_replica_overwritten
 
 MISSING = Kind("replica-missing", Severity.BLOCK)
 FULL_COPY = Kind("replica-full-copy", Severity.WARN, "migrate it to a replica")
@@ -50,8 +51,12 @@ def check_target_replica(move: MoveFacts) -> Iterator[Finding]:
     if (found := paused_jobs_finding(move.state, move.guest, Severity.BLOCK)) is not None:
         yield found
         return
+    offline = move.state.offline
+    for found in check_failed_over(move.guest, move.replication, offline):
+        # A migration to the dead node is refused anyway, and that refusal must not only advise to wait for it.
+        yield replace(found, severity=Severity.BLOCK) if found.node == move.target.name else found
     to_target = [job for job in move.replication if job.target == move.target.name]
-    for job in to_target:
+    for job in (job for job in to_target if not has_failed_over(job, offline)):
         if job.removing is not None:
             yield REMOVAL.found(
                 f"replication job {job.id} to {move.target.name} is marked for removal",
@@ -71,6 +76,7 @@ def check_target_replica(move: MoveFacts) -> Iterator[Finding]:
                 holders = {move.guest.node, *(other.target for other in move.replication if other.removing is None)}
                 for found in check_stale_volumes(move.guest, replica, sorted(holders)):
                     yield found if replica.missing else replace(found, severity=Severity.WARN)
+                yield from check_replica_overwritten(move.guest, replica, offline, sorted(holders))
     if not move.replication or to_target:
         return
     jobs = [job for job in move.replication if job.removing is None]

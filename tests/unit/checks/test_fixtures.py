@@ -25,7 +25,7 @@ FIXTURES: list[Fixture] = [fixture for module in MODULES for fixture in getattr(
 
 def test_every_kind_has_a_fixture() -> None:
     """No migration inside a cluster removes a replica."""
-    assert set(move_kinds()) - {fixture.kind for fixture in FIXTURES} == {"last-replica-lost"}
+    assert set(move_kinds()) - {fixture.kind for fixture in FIXTURES} == {"last-replica-lost", "replica-only-copy"}
 
 
 @pytest.mark.parametrize("fixture", FIXTURES, ids=str)

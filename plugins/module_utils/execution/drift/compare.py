@@ -11,6 +11,7 @@ from typing import Any
 from ...api.session import Session
 from ...checks.links import PortSpeeds
 from ...checks.placement import check_rules_known_to_ha
+from ...checks.replica_loss import check_failed_over
 from ...checks.scope import Scope
 from ...common.codec import serialize
 from ...common.quantity import format_count, format_short_list
@@ -55,6 +56,9 @@ def warnings_about(seen: Comparison) -> list[str]:
     for rule in seen.placement:
         if rule.ha and rule.keep and not rule.strict:
             warnings += [text for wanted in as_ha_rules(state, rule) for text in ha_warnings(state, rule, wanted)]
+    for guest in state.guests if state.offline else ():
+        failovers = check_failed_over(guest, seen.found.jobs_of(guest), state.offline)
+        warnings += [f"{found.with_remedy}." for found in failovers]
     return warnings + failure_warnings(seen.found.doubtful_replicas.values())
 
 

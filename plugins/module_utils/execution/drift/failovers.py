@@ -36,7 +36,7 @@ class HeldRemovals:
         :param writing: the possible steps that write HA rules, each with its rule.
         """
         for step, (state, change) in self._steps.items():
-            if refusal := _refusal(self.run, lost_failovers(state, [change], rules)):
+            if refusal := unaccepted_refusal(self.run, lost_failovers(state, [change], rules)):
                 step.why = step.why or refusal
             else:
                 step.depend_on(other for other, rule in writing.items() if change.guest.sid in rule.sids)
@@ -49,7 +49,7 @@ def failover_refusal(run: ApplyRun, state: ClusterState, wanted: HaRule, others:
         return ""
     guests = list(filter(None, map(state.guest_of, wanted.sids)))
     rules = {**others, wanted.id: wanted}.values()
-    return _refusal(run, wrong_choices_by_rules(with_configs(run, state, guests), guests, rules))
+    return unaccepted_refusal(run, wrong_choices_by_rules(with_configs(run, state, guests), guests, rules))
 
 
 def with_configs(run: ApplyRun, state: ClusterState, guests: Iterable[Guest]) -> ClusterState:
@@ -62,6 +62,7 @@ def with_configs(run: ApplyRun, state: ClusterState, guests: Iterable[Guest]) ->
     return replace(state, guest_configs=found.guest_configs, unknown=(*state.unknown, *found.unknown))
 
 
-def _refusal(run: ApplyRun, findings: Iterable[Finding]) -> str:
+def unaccepted_refusal(run: ApplyRun, findings: Iterable[Finding]) -> str:
+    """Return the first finding that is not accepted, as a sentence; empty if there is none."""
     unaccepted = (found for found in findings if found.id not in run.accept)
     return next((f"{found.message} ({found.id}); {found.remedy}." for found in unaccepted), "")

@@ -20,7 +20,8 @@ from ...checks.effects import RULE_IS_WRITTEN
 from ...checks.failover import FAILOVER_LOST, check_failover_kept, copied_replicas, nodes_with_disks
 from ...checks.finding import Finding, Severity
 from ...checks.ha_rules import RuleChange
-from ...checks.layout import check_only_own_node, check_rule_fits_replicas
+from ...checks.layout import check_only_own_node, check_rule_fits_replicas, looks_like_failover
+from ...checks.replica_loss import check_failed_over
 from ...checks.replication_jobs import NO_SPACE, check_first_copy, check_old_volumes
 from ...checks.scope import Scope
 from ...common.ignoring import ignoring
@@ -43,6 +44,7 @@ from ...model.verdicts.replica import Evidence, Replica, replicated_disks
 from ...planning.layout.outlook import JudgedStep, cost_of_copies, describe_settings
 from ...planning.layout.rule import plan_rule_change
 from ...planning.layout.steps import LayoutStep, Operation
+from ...planning.layout.wish import is_of_user, users_replicas
 from ...planning.placement.cost import Cost, expected_cost
 from ...planning.replication.ha_rules import rules_after
 from ...planning.replication.replica_set import plan_guest_jobs
@@ -114,7 +116,8 @@ class Rehearsal:
         self._require_replicas_wanted_and_working()
         self._require_jobs_for_moved_disks()
         self._require_nodes_online()
-        start = self.own_state
+        # A job that an interrupted run has made for its migration was never part of the guest's failover.
+        start = replace(self.own_state, replication_jobs=tuple(filter(is_of_user, self.own_state.replication_jobs)))
         judges = {
             Operation.MOVE_DISKS: self._move_disks,
             Operation.MIGRATE: self._migrate,
@@ -139,9 +142,17 @@ class Rehearsal:
         refuse_blocking(f"{self.guest.label} cannot get this layout", findings, self.request.accept, "enforce")
 
     def _require_replicas_wanted_and_working(self) -> None:
-        guest, layout = self.plan.guest, self.plan.layout
-        if self.request.wish.replicas and not layout.replicas:
+        guest, layout, wish = self.plan.guest, self.plan.layout, self.request.wish
+        present = users_replicas(self.plan.state, guest)
+        if wish.replicas and not layout.replicas:
             self._refuse(list(check_only_own_node(guest, layout.node, self.plan.replicas)))
+        elif wish.node is None and looks_like_failover(guest.node, wish.replicas or (), present):
+            (former,) = present - layout.replicas
+            raise Invalid(
+                f"replicas names {guest.node}, where {guest.label} is now, so it may have failed over, and would lose"
+                f" its replica on {former}. Set node to {former} to take it back, or to {guest.node} to drop that"
+                " replica."
+            )
         removed = {node for step in self.plan.steps if step.action is Operation.REMOVE_REPLICAS for node in step.nodes}
         if not layout.names_replicas and removed & layout.replicas:
             raise Invalid(
@@ -175,6 +186,8 @@ class Rehearsal:
             elif step.action in (Operation.MIGRATE, Operation.REMOVE_REPLICAS):
                 needed.update(self.plan.layout.replicas)
         for node in sorted(self.state.offline & needed):
+            for found in check_failed_over(self.guest, self.plan.state.replication_jobs, {node}):
+                raise NodeUnreachable(f"{found.with_remedy}. Run this again afterwards.", node=node)
             what = f"{self.guest.label} cannot be replicated to {node}, which is offline"
             raise NodeUnreachable(f"{what}. Run this again when it is back, or choose other replicas.", node=node)
 
@@ -182,6 +195,14 @@ class Rehearsal:
         """A copy that runs out of space would leave the guest halfway, so each one has to be sure to fit."""
         unsure = (found for found in findings if found.id in _MAY_NOT_FIT)
         self._refuse([replace(found, severity=Severity.BLOCK).unsure("it may need less") for found in unsure])
+
+    def _refuse_unseen_snapshots(self, findings: Iterable[Finding]) -> None:
+        """Nobody has asked for the deletion of a source, so it must be seen to destroy nothing."""
+        way = (
+            "add the node to the inventory, with SSH as root, or move the disks with move_disk, which keeps the source"
+        )
+        unseen = (found.with_other_remedy(way) for found in findings if found.id == disks.FOREIGN_SNAPSHOTS_UNKNOWN.id)
+        self._refuse([replace(found, severity=Severity.BLOCK).unsure("there may be none") for found in unseen])
 
     def _judge_end(self, start: ClusterState, end: ClusterState) -> None:
         actions = {step.action for step in self.plan.steps}
@@ -204,6 +225,7 @@ class Rehearsal:
             return JudgedStep(step, self.guest.node)
         move_disk.check_rights(self.session, work)
         self._refuse_unsure_space(decision.findings)
+        self._refuse_unseen_snapshots(decision.findings)
         self.findings += decision.findings
         self.warnings += decision.warnings
         self._require_no_old_volumes(step)
@@ -277,10 +299,9 @@ class Rehearsal:
         request = self.request.for_jobs(guest.vmid, guest.node, step, self.plan.layout)
         replicas, remove = (request.nodes or (), ()) if request.present else ((), step.nodes)
         draft = plan_guest_jobs(guest, replicas, self.state.jobs_of(guest.vmid), request.settings, nodes, remove=remove)
-        if replicated_disks(self.plan.state, guest.vmid) and any(
-            job.target in self.plan.replicas for job in draft.created
-        ):
-            # What that node has of the guest goes with its present job.
+        emptied = {*self.plan.replicas, self.plan.guest.node}
+        if replicated_disks(self.plan.state, guest.vmid) and any(job.target in emptied for job in draft.created):
+            # What that node has of the guest goes with its present job, or with the guest.
             request = replace(request, repair=True)
         todo = check_jobs(self.session, self.plan.seen, request, draft, self.state)
         self.warnings += todo.gaps

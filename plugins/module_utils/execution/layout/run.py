@@ -13,6 +13,7 @@ from ...api.errors import Conflict, MobilityError, TaskFailed
 from ...api.session import Session
 from ...checks.finding import Finding
 from ...checks.layout import check_rule_fits_replicas
+from ...checks.replica_loss import check_failed_over
 from ...common.quantity import join_with_and
 from ...model.cluster.resources import Guest
 from ...model.state import ClusterState
@@ -27,6 +28,7 @@ from ..executor.migrate import ChosenGuests, migrate
 from ..guest.closing import add_closing_look_to_error, close_run, failed_guest_error
 from ..locate import find_guest, read_resources
 from ..move.in_progress import find_move
+from ..move.owed_drops import make_owed_drops
 from ..replication import job
 from ..replication.ha_rules import read_ha, write_rules
 from ..storage import move_disk
@@ -73,6 +75,10 @@ class _LayoutRun:
 
     def result(self) -> Result:
         plan = self._read_plan()
+        failovers = check_failed_over(plan.guest, plan.state.replication_jobs, plan.state.offline)
+        self.session.written.warnings += [f"{found.with_remedy}." for found in failovers]
+        if plan.guest.type == "lxc" and plan.replicas and not self.check:
+            self.warnings += make_owed_drops(self.session)
         starts = self._is_left_off(plan)
         if plan.steps or starts:
             require_no_unfinished_work(self.session, plan.guest)

@@ -58,11 +58,11 @@ class PolicyRepairs:
         clear_old_volumes(self.session, self.done, self.report, check=check)
 
     def without_endangering_jobs(self, plans: Sequence[GuestPlan]) -> list[GuestPlan]:
-        """Return the plans without changes for guests whose stale volumes could not be set aside.
+        """Return the plans without changes for guests whose stale or newer volumes could not be set aside.
 
-        A new job would delete those, and the other copies have to stay until it works.
+        A run would destroy those, and the other copies have to stay until it works.
         """
-        vmids = {repair.guest.vmid for repair in self.refused if repair.replica.stale}
+        vmids = {repair.guest.vmid for repair in self.refused if repair.replica.stale or repair.replica.newer}
         return [replace(plan, after=plan.before) if plan.guest.vmid in vmids else plan for plan in plans]
 
     def finish(self, plans: Sequence[GuestPlan], *, check: bool) -> list[dict[str, Any]]:

@@ -39,7 +39,7 @@ def state_after_migration(move: MoveFacts, config: GuestConfig) -> ClusterState:
     storages = {volume.disk.volid: volume.to for volume in move.volumes}
     disks = tuple(_on_storage(disk, storages[disk.volid]) if disk.volid in storages else disk for disk in config.disks)
     node = move.target.name
-    jobs = tuple(job.moved(node) for job in move.replication)
+    jobs = tuple(job.migrated(node, move.state.collected_at) for job in move.replication)
     return state_of_guest(move.state, replace(move.guest, node=node), replace(config, node=node, disks=disks), jobs)
 
 

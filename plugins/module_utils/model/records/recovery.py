@@ -88,6 +88,11 @@ def dead_node_remedy(node: str) -> str:
     return f"bring {node} back, or start its guests on other nodes ({recover_node_command(node)})"
 
 
+def keep_writes_remedy(node: str) -> str:
+    """Return the advice that keeps what guests have written last on a dead node."""
+    return f"before {node} boots, run: ansible-playbook pve.mobility.recover_node -e node={node}"
+
+
 class RecoveryPhase(enum.Enum):
     """How far a recovery is. The value is its stored form, which all releases read, and so must never change."""
 

@@ -56,6 +56,15 @@ class ReplicationJob:
         """Return whether the job has failed, and is only tried again when its target is back."""
         return self.seen and self.fail_count > 0 and self.next_sync == 0
 
+    @property
+    def has_never_run_here(self) -> bool:
+        """Return whether no run has succeeded on the guest's node. A migration hands the state over, a failover not."""
+        return self.seen and not self.last_sync
+
+    def has_missed(self, dataset: str) -> bool:
+        """Return whether the last run has failed because the guest's own node lacks this dataset."""
+        return (self.error or "").startswith(f"zfs error: cannot open '{dataset}': dataset does not exist")
+
     def with_state(self, state: ReplicationJob | None) -> ReplicationJob:
         """Return these settings with the state that the guest's node reports."""
         return self if state is None else replace(state, skip_freeze=self.skip_freeze)
@@ -67,6 +76,12 @@ class ReplicationJob:
     def moved(self, node: str) -> ReplicationJob:
         """Return the job after its guest has moved. A move to its target reverses it."""
         return replace(self, source=node, target=self.source if self.target == node else self.target)
+
+    def migrated(self, node: str, now: int | None) -> ReplicationJob:
+        """Return the job after a migration. One to its target runs it, even if it is disabled."""
+        if self.target == node and self.disabled and self.has_never_run_here:
+            return replace(self.moved(node), last_sync=now or 1)
+        return self.moved(node)
 
 
 def parse_replication_job(row: Mapping[str, Any]) -> ReplicationJob:

@@ -15,6 +15,7 @@ from ..zfs.streams import busy_disk, kill_receiver_command
 from .jobs import ReplicationJob
 
 NO_BASE = "no-base"
+FAILED_OVER = "failed-over"
 _FAILED_COMMAND = re.compile(r"command '.*' failed: (?:exit code \d+|got signal \d+|got timeout)")
 _BLOCKING_VOLUMES = re.compile(r"No common base snapshot on volume\(s\) (\S+)")
 _ADVICE_OF_PROXMOX = re.compile(r" Please remove the problematic volume.*")
@@ -47,7 +48,7 @@ _KINDS = (
 class JobFailure:
     """Why the last run of a job failed, and the cure, each as a part of a sentence.
 
-    :ivar kind: one of ``_KINDS``, or ``gone``; empty for other failures.
+    :ivar kind: one of ``_KINDS``, ``gone`` or ``failed-over``; empty for other failures.
     :ivar blocking: the volumes that the error names as being in the way on the target.
     """
 

@@ -9,13 +9,16 @@
 from __future__ import annotations
 
 import enum
-from collections.abc import Sequence
+import re
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 
 from ...common.quantity import join_with_and
+from ..records.recovery import holding_recovery_node, keep_writes_remedy
 from ..replication.jobs import ReplicationJob
 from ..replication.replica_evidence import LoggedVolumes
 from ..replication.replica_failure import (
+    FAILED_OVER,
     JobFailure,
     explain_failure,
     explain_gone_target,
@@ -62,6 +65,9 @@ class Replica:
         may delete. After a restore, one may be all that is left of a disk.
     :ivar logged_stale: IDs of volumes that the last run has sent and that the guest lacks now, where the target could
         not be asked whether it still has them.
+    :ivar newer: IDs of the guest's volumes that may hold data on the target which the guest lacks: what a failed node
+        wrote last. The job does not run now, and its first run would overwrite them.
+    :ivar irreplaceable: the disks that the guest's own node lacks or cannot read, and that the replica may have.
     :ivar locked_by: encryption roots whose keys the target has not loaded.
     :ivar failure: why the last run failed, or why the next one will if the datasets show that; otherwise None.
     :ivar restarted: whether the target has booted since the last copy, and so may have been reinstalled.
@@ -78,6 +84,8 @@ class Replica:
     blocking: tuple[str, ...] = ()
     stale: tuple[str, ...] = ()
     logged_stale: tuple[str, ...] = ()
+    newer: tuple[str, ...] = ()
+    irreplaceable: tuple[Disk, ...] = ()
     locked_by: tuple[str, ...] = ()
     failure: JobFailure | None = None
     restarted: bool = False
@@ -92,7 +100,7 @@ class Replica:
     @property
     def old_volumes(self) -> tuple[str, ...]:
         """IDs of the volumes that a repair gets out of the way before the job runs."""
-        return (*self.blocking, *self.stale)
+        return tuple(dict.fromkeys((*self.blocking, *self.newer, *self.stale)))
 
     @property
     def skips_boot_disk(self) -> bool:
@@ -188,8 +196,12 @@ def judge_replica(state: ClusterState, job: ReplicationJob) -> Replica:
         replica,
         stale=_stale_volumes(state, job),
         logged_stale=_logged_stale_volumes(state, job),
+        newer=_newer_volumes(state, replica),
+        irreplaceable=_irreplaceable_disks(state, job),
         skipped=skipped_disks(state, job.guest),
     )
+    if has_failed_over(job, state.offline):
+        return replace(replica, failure=explain_failover(job))
     target = state.node(job.target)
     if target is None and state.nodes:
         return replace(replica, failure=explain_gone_target(job))
@@ -213,15 +225,28 @@ def judge_replica(state: ClusterState, job: ReplicationJob) -> Replica:
     )
 
 
+def has_failed_over(job: ReplicationJob, offline: Collection[str]) -> bool:
+    """Return whether a job leads to a dead node that its guest may have come from, and runs once that is back.
+
+    Without the dead node, such a job cannot be told from a new one.
+    """
+    runs = not job.disabled or job.removing == "full"
+    return runs and job.target in offline and job.has_never_run_here and job.removing != "local"
+
+
+def explain_failover(job: ReplicationJob, guest: str = "the guest") -> JobFailure:
+    """Return what the return of a dead node would cost, and how to prevent that."""
+    return JobFailure(
+        kind=FAILED_OVER,
+        cause=f"{guest} has probably failed over from {job.target}, and replication destroys its last writes there"
+        " when that node is back",
+        cure=keep_writes_remedy(job.target),
+    )
+
+
 def volumes_on_target(state: ClusterState, job: ReplicationJob) -> list[str]:
     """Return the IDs of the guest's replicated disks under whose names the target is known to have a volume."""
-    on_target = state.replica_evidence.datasets.get(job.target, {})
-    disks = replicated_disks(state, job.guest)
-    return [
-        disk.volid
-        for disk in disks
-        if dataset_of(state, disk.volid) in on_target or _is_listed(state, job.target, disk)
-    ]
+    return [disk.volid for disk in replicated_disks(state, job.guest) if _has_volume(state, job.target, disk)]
 
 
 def _stale_volumes(state: ClusterState, job: ReplicationJob) -> tuple[str, ...]:
@@ -260,6 +285,64 @@ def _logged_stale_volumes(state: ClusterState, job: ReplicationJob) -> tuple[str
 
 def _join_disk_keys(disks: Sequence[Disk]) -> str:
     return ", ".join(disk.key for disk in disks)
+
+
+# ---------------------------------------------------------------- data that exists nowhere else
+
+
+def _newer_volumes(state: ClusterState, replica: Replica) -> tuple[str, ...]:
+    """Return the volumes that may have more recent data on the target. A recovery guards the jobs that it holds."""
+    job, datasets = replica.job, state.replica_evidence.datasets
+    if job.disabled and job.has_never_run_here and not holding_recovery_node(job):
+        suspects = [
+            disk for disk in replicated_disks(state, job.guest) if _has_volume(state, job.target, disk) is not False
+        ]
+    elif not job.seen and job.source in datasets and job.target in datasets and not replica.blocking:
+        # A new job goes on from any snapshot that both nodes have.
+        suspects = [disk for disk in replicated_disks(state, job.guest) if _has_volume(state, job.target, disk)]
+    else:
+        return ()
+    return tuple(disk.volid for disk in suspects if _may_be_ahead(state, job, dataset_of(state, disk.volid)))
+
+
+def _may_be_ahead(state: ClusterState, job: ReplicationJob, name: str) -> bool:
+    """Return whether the target may have written to a dataset since its last snapshot in common with the original."""
+    datasets = state.replica_evidence.datasets
+    if job.target not in datasets:
+        return True
+    copy = datasets[job.target][name]
+    shared = copy.shared_with(datasets.get(job.source, {}).get(name))
+    return copy.ahead if shared is None else copy.beyond(shared.name) != 0
+
+
+def _irreplaceable_disks(state: ClusterState, job: ReplicationJob) -> tuple[Disk, ...]:
+    """Return the disks that the guest's node lacks or cannot read, unless the target is known to lack them too."""
+    disks = (disk for disk in replicated_disks(state, job.guest) if _is_original_lost(state, job, disk))
+    return tuple(disk for disk in disks if _has_volume(state, job.target, disk) is not False)
+
+
+def _is_original_lost(state: ClusterState, job: ReplicationJob, disk: Disk) -> bool:
+    """Return whether the guest's node lacks a disk, or its job has failed to read it."""
+    name = dataset_of(state, disk.volid)
+    cause = state.replica_evidence.causes.get(job.id, job.error or "") if job.fail_count else ""
+    # "cannot send 'NAME': I/O error", without a snapshot, follows each kind of failed transfer.
+    if re.search(rf"cannot send '{re.escape(name)}@[^']*': (?:Input/output|I/O) error", cause):
+        return True
+    exists = _has_volume(state, job.source, disk)
+    if exists is not None:
+        return not exists
+    status = state.storage_on(disk.storage or "", job.source)
+    return (status is not None and not status.active) or job.has_missed(name)
+
+
+def _has_volume(state: ClusterState, node: str, disk: Disk) -> bool | None:
+    """Return whether a node has a volume with the name of a disk; None if that is unknown."""
+    storage, datasets = state.storage(disk.storage or ""), state.replica_evidence.datasets
+    if storage is not None and not storage.on(node):
+        return False
+    if node in datasets:
+        return dataset_of(state, disk.volid) in datasets[node]
+    return _is_listed(state, node, disk)
 
 
 # ---------------------------------------------------------------- by datasets

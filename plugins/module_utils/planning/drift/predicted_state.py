@@ -73,5 +73,6 @@ def with_moves(state: ClusterState, targets: Mapping[int, str]) -> ClusterState:
     :param targets: the target of each guest that moves, by VMID.
     """
     guests = (replace(guest, node=targets.get(guest.vmid, guest.node)) for guest in state.guests)
-    jobs = (job.moved(targets[job.guest]) if job.guest in targets else job for job in state.replication_jobs)
+    now = state.collected_at
+    jobs = (job.migrated(targets[job.guest], now) if job.guest in targets else job for job in state.replication_jobs)
     return replace(state, guests=tuple(guests), replication_jobs=tuple(jobs))

@@ -59,10 +59,16 @@ def layout_of(wish: Wish, state: ClusterState, guest: Guest) -> Layout:
     if wish.replicas is not None:
         return Layout(node, wish.storage, frozenset(wish.replicas) - {node}, names_replicas=True, settings=settings)
     jobs = state.jobs_of(guest.vmid)
-    replicas = frozenset(job.moved(node).target for job in jobs if _is_of_user(job))
+    replicas = frozenset(job.moved(node).target for job in jobs if is_of_user(job))
     had_rule = our_rule_of(state, guest) is not None or any(job.comment == FOR_MIGRATION_WITH_RULE for job in jobs)
     return Layout(node, wish.storage, replicas, had_rule=had_rule, settings=settings)
 
 
-def _is_of_user(job: ReplicationJob) -> bool:
+def users_replicas(state: ClusterState, guest: Guest) -> set[str]:
+    """Return the targets of the jobs that the guest has for good."""
+    return {job.target for job in state.jobs_of(guest.vmid) if is_of_user(job)}
+
+
+def is_of_user(job: ReplicationJob) -> bool:
+    """Return whether a job is neither on its way out, nor only made for a migration."""
     return job.removing is None and job.comment not in (FOR_MIGRATION, FOR_MIGRATION_WITH_RULE)

@@ -40,7 +40,8 @@ def after_moves(state: ClusterState, moves: Mapping[int, str], planned: Iterable
         for config in state.guest_configs
     )
     running = (replace(item, node=moves[item.vmid]) if item.vmid in moves else item for item in state.running)
-    jobs = (job.moved(moves[job.guest]) if job.guest in moves else job for job in state.replication_jobs)
+    now = state.collected_at
+    jobs = (job.migrated(moves[job.guest], now) if job.guest in moves else job for job in state.replication_jobs)
     after = _copy_with_changes(
         state,
         nodes=_nodes_after_moves(state, moves),

@@ -155,7 +155,7 @@ class RepairPlanner:
 
     def plan(self, guest: Guest, replica: Replica) -> ReplicaRepair:
         """Return the repair of a replica that is broken or incomplete."""
-        send = tuple(dict.fromkeys([*(disk.volid for disk in replica.missing), *replica.blocking]))
+        send = tuple(dict.fromkeys([*(disk.volid for disk in replica.missing), *replica.blocking, *replica.newer]))
         sizes = (self._volume_bytes(guest, volid) for volid in send)
         if replica.node not in self._datasets and not self.just_failed:
             # Only an earlier error names the old volumes, and the operator may have removed them since.
@@ -246,7 +246,7 @@ class RepairPlanner:
     def _old_volume(self, guest: Guest, replica: Replica, volid: str) -> OldVolume:
         """Decide whether an old volume is deleted or set aside. One that has no original is never deleted."""
         dataset = self._datasets[replica.node][dataset_of(self.state, volid)]
-        if volid in replica.blocking and self._may_delete(guest, SeenVolume(replica.node, volid), dataset):
+        if volid not in replica.stale and self._may_delete(guest, SeenVolume(replica.node, volid), dataset):
             return OldVolume(dataset, None)
         return OldVolume(dataset, dataset.kept_name(self.now))
 
