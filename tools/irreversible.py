@@ -334,7 +334,7 @@ HARMLESS = {
         "execution/remote/belongings.py:_leave_ha DELETE",
         "execution/remote/belongings.py:_leave_pool delete=",
         "execution/replication/ha_rules.py:_write_groups delete=",
-        "execution/replication/ha_rules.py:_write_rules DELETE",
+        "execution/replication/ha_rules.py:_try_to_take_out DELETE",
         "execution/replication/writes.py:_send delete=",
         "planning/loans/kinds.py:option_parameters delete= unlock",
         "execution/loans/failback.py:switch_failback delete=",

@@ -292,9 +292,8 @@ model/cluster/move_failure.py:
   pvesm free: checks/test_field_cases::test_the_cloud_init_volume_that_keeps_ha_from_bringing_a_vm_home
   qm disk move: checks/test_field_cases::test_a_plugin_that_only_works_on_the_command_line
 model/records/recovery.py:
-  ansible-playbook pve.mobility.recover_node:
-    - reports/test_advice_nodes::test_a_move_from_a_dead_node
-    - replication/test_protected_replicas::test_migrate_and_status_name_the_recovery_and_it_keeps_the_last_writes
+  ansible-playbook pve.mobility.recover_node: reports/test_advice_nodes::test_a_move_from_a_dead_node
+    replication/test_protected_replicas::test_migrate_and_status_name_the_recovery_and_it_keeps_the_last_writes
 model/moves/remote.py:
   pct destroy: reports/test_advice_offsite_and_remote::test_a_protected_copy_from_an_earlier_move_that_is_in_the_way[ct]
   pct set --protection: reports/test_advice_offsite_and_remote::test_a_protected_copy_from_an_earlier_move_that_is_in_the_way[ct]

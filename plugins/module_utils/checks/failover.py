@@ -7,12 +7,13 @@ HA knows nothing of storages and replicas. So each node that it may choose has t
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator, Sequence
 
 from ..common.quantity import format_short_list, join_with_and, singular_or_plural
+from ..model.cluster.resources import Guest
 from ..model.ha.ha_config import NODES
 from ..model.state import ClusterState
-from ..model.verdicts.protection import failover_nodes, recovery_choices
+from ..model.verdicts.protection import failover_nodes, nodes_of_rivals, recovery_choices, why_no_start
 from ..model.verdicts.replica import dataset_of, replicated_disks
 from .finding import Finding, Kind, Severity
 from .unjudged import unread_refusal
@@ -37,12 +38,33 @@ def check_failover_kept(
         staying = [job for job in after.replication_jobs if not job.removing]
         replicas = {job.target for job in staying if job.target in copied or not job.disabled}
     had = nodes_with_disks(before, copied_replicas(before))
-    if had and not nodes_with_disks(after, replicas):
+    left = nodes_with_disks(after, replicas)
+    if had and not left:
         yield _no_node_left(before, after, had)
+    elif lost := list(check_start_kept(after, guest, had, left)):
+        yield from lost
     elif unread := before.failed_read("storages") or before.failed_read("ha"):
         yield unread_refusal(FAILOVER_LOST, f"HA can still recover {guest.label} afterwards", unread, guest.vmid)
     elif not migrates:
         yield from check_choices_kept(before, after, replicas)
+
+
+def check_start_kept(state: ClusterState, guest: Guest, had: Iterable[str], left: Sequence[str]) -> Iterator[Finding]:
+    """Report that a guest can start on none of the nodes that keep its disks, although it could on one that goes.
+
+    :param had, left: the other nodes with its disks, before and after the change.
+    """
+    going = [name for name in had if name not in (*left, guest.node)]
+    reasons = [why_no_start(state, guest.vmid, name, ()) for name in left] if going else []
+    if not reasons or not all(reasons):
+        return
+    if able := [name for name in going if not why_no_start(state, guest.vmid, name, ())]:
+        yield FAILOVER_LOST.found(
+            f"HA can recover {guest.label} on {able[0]} now, but afterwards it can start nowhere else: {reasons[0]}",
+            f"keep its data on {able[0]}, or fix that first",
+            guest=guest.vmid,
+            nodes=able,
+        ).unless_accepted()
 
 
 def check_choices_kept(before: ClusterState, after: ClusterState, replicas: Collection[str]) -> Iterator[Finding]:
@@ -67,6 +89,11 @@ def check_choices_kept(before: ClusterState, after: ClusterState, replicas: Coll
     elif holders and not set(choices).intersection(holders):
         message = f"{now} only on {format_short_list(holders)}, which it cannot use at the moment"
         way = "run this again when such a node is online"
+        if rivals := [sid for sid, node in nodes_of_rivals(after, after.guests[0]).items() if node in holders]:
+            message = (
+                f"{now} only on {format_short_list(holders)}, where HA keeps it apart from {join_with_and(rivals)}"
+            )
+            way = "give it a replica on another node"
     else:
         return
     yield _refusal(after, message, way, had, by_replica=[])

@@ -9,9 +9,9 @@ from dataclasses import replace
 
 from ..common.quantity import join_with_and, singular_or_plural
 from ..model.cluster.resources import Guest
-from ..model.ha.ha_config import NODES
+from ..model.ha.ha_config import NODES, our_rules
 from ..model.state import ClusterState
-from ..model.verdicts.protection import failover_nodes, recovery_choices
+from ..model.verdicts.protection import describe_left_out, failover_nodes, recovery_choices, why_no_start
 from .failover import FAILOVER_LOST
 from .finding import Finding
 from .protection import LAST_REPLICA
@@ -54,3 +54,13 @@ def check_rule_fits_replicas(state: ClusterState) -> Iterator[Finding]:
             guest=guest.vmid,
             nodes=sorted(replicas),
         ).unless_accepted()
+
+
+def describe_unused_replicas(state: ClusterState) -> Iterator[str]:
+    """Yield a sentence for each replica that our rule leaves out, because the one guest could not start there."""
+    (guest,), (config,) = state.guests, state.guest_configs
+    rule = our_rules(state.ha_rules).get(guest.sid)
+    storages = {disk.storage for disk in config.disks if disk.attached and disk.storage}
+    for node in sorted(set(state.replicas_of(guest)).difference(rule.nodes)) if rule is not None else ():
+        if why := why_no_start(state, guest.vmid, node, storages):
+            yield describe_left_out(guest.sid, node, why)

@@ -14,7 +14,7 @@ import hashlib
 import json
 import os
 import uuid
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
@@ -46,6 +46,17 @@ class Claim:
     ran: bool
     stops: bool
     storages: dict[str, str] = field(default_factory=dict)
+
+
+@dataclass(frozen=True, slots=True)
+class ReplicaClaim:
+    """The bytes of a replica whose job does not exist yet, because the guest's disks have to move first."""
+
+    vmid: int
+    node: str
+    storage: str
+    least: int
+    most: int
 
 
 class Claims:
@@ -90,13 +101,34 @@ class Claims:
 
         Call it only in this task's turn.
         """
-        self.drop(claim.vmid)
-        path = self._folder / f"claim-{claim.vmid}-{uuid.uuid4().hex}"
+        self._write("claim", claim.vmid, asdict(claim))
+
+    def add_replicas(self, vmid: int, replicas: Sequence[ReplicaClaim]) -> None:
+        """Tell the other tasks of the replicas that a guest will get. Call it only in this task's turn."""
+        for path in self._folder.glob("replicas-*"):
+            with ignoring(OSError), path.open("r+", encoding="utf-8") as file:
+                if _try_lock(file.fileno()):
+                    path.unlink()
+        if replicas:
+            self._write("replicas", vmid, [asdict(replica) for replica in replicas])
+
+    def replicas(self) -> list[ReplicaClaim]:
+        """Return the replicas that living tasks have claimed. This needs no turn."""
+        found = []
+        for path in sorted(self._folder.glob("replicas-*")):
+            with ignoring(OSError, TypeError, ValueError), path.open("r+", encoding="utf-8") as file:
+                if not _try_lock(file.fileno(), fcntl.LOCK_SH):
+                    found += [ReplicaClaim(**row) for row in json.load(file)]
+        return found
+
+    def _write(self, kind: str, vmid: int, content: object) -> None:
+        self.drop(vmid)
+        path = self._folder / f"{kind}-{vmid}-{uuid.uuid4().hex}"
         with ignoring(OSError):
             descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
-            self._own[claim.vmid] = path, descriptor
+            self._own[vmid] = path, descriptor
             fcntl.flock(descriptor, fcntl.LOCK_EX)
-            os.write(descriptor, json.dumps(asdict(claim)).encode())
+            os.write(descriptor, json.dumps(content).encode())
 
     def drop(self, vmid: int) -> None:
         """Withdraw this task's claim on a guest, if it has one."""
@@ -159,10 +191,10 @@ class Claims:
             return ""
 
 
-def _try_lock(descriptor: int) -> bool:
+def _try_lock(descriptor: int, kind: int = fcntl.LOCK_EX) -> bool:
     """Return whether the file could be locked at once. A file system without locks keeps nobody waiting."""
     try:
-        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        fcntl.flock(descriptor, kind | fcntl.LOCK_NB)
     except OSError as error:
         return not isinstance(error, BlockingIOError)
     return True

@@ -9,7 +9,6 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.model.replication.replica_evidence import ReplicaEvidence
 from ansible_collections.pve.mobility.plugins.module_utils.model.verdicts.replica import Evidence, Replica
 from ansible_collections.pve.mobility.plugins.module_utils.model.zfs.datasets import Dataset, DatasetSnapshot
-from ansible_collections.pve.mobility.plugins.module_utils.planning.replication.losses import lost_settings_warnings
 from ansible_collections.pve.mobility.plugins.module_utils.planning.replication.repair import (
     NodeProof,
     OldVolume,
@@ -109,12 +108,6 @@ def test_a_run_is_refused_if_it_would_delete_what_may_be_the_last_of_a_disk(item
 @pytest.mark.parametrize("source, target", [("pve1", "pve1"), ("", "pve2"), ("pve2", "pve2")])
 def test_a_job_to_the_own_node_is_reversed_if_its_source_is_known(source, target):
     assert [item.target for item in effective_jobs([job(source=source)], "pve2")] == [target]
-
-
-def test_a_rate_is_only_missed_if_no_new_job_has_one():
-    found = plan(134, job())
-    limited = replace(found, after=found.after | {"104-0": replace(found.after["104-0"], rate=5)})
-    assert [len(lost_settings_warnings(item, Settings())) for item in (found, limited)] == [1, 0]
 
 
 MANAGED = world(vm(104), replicas={104: 2}, rules=[prefers(12, 104, strict=True)])

@@ -12,10 +12,12 @@ from ...checks.finding import Finding
 from ...model.cluster.resources import Guest
 from ...model.ha.ha_config import NODES, HaRule
 from ...model.state import ClusterState
+from ...planning.drift.replicas import Replicas
+from ...planning.replication.failover import Copies, plan_failover
 from ...planning.replication.risks import ReplicaChange, lost_failovers, wrong_choices_by_rules
 from ..selector import Selector
 from ..snapshot.collect import SnapshotParts, collect_snapshot
-from .run import ApplyRun, ApplyStep
+from .run import DONE, PLANNED, ApplyRun, ApplyStep
 
 
 @dataclass(slots=True)
@@ -24,10 +26,20 @@ class HeldRemovals:
 
     run: ApplyRun
     _steps: dict[ApplyStep, tuple[ClusterState, ReplicaChange]] = field(default_factory=dict)
+    _nodes: dict[int, dict[ApplyStep, Collection[str]]] = field(default_factory=dict)
 
-    def hold(self, step: ApplyStep, state: ClusterState, change: ReplicaChange) -> None:
-        """:param state: the cluster with its present rules, and the guest's configuration."""
+    def hold(self, step: ApplyStep, state: ClusterState, change: ReplicaChange, nodes: Collection[str]) -> None:
+        """Keep a step that removes the replicas on these nodes.
+
+        :param state: the cluster with its present rules, and the guest's configuration.
+        """
         self._steps[step] = (state, change)
+        self._nodes.setdefault(change.guest.vmid, {})[step] = nodes
+
+    def nodes_of(self, vmid: int) -> set[str]:
+        """Return the nodes whose replicas of a guest are to go, before its migration and after it."""
+        steps = self._nodes.get(vmid, {})
+        return {node for step, nodes in steps.items() if step.state in (PLANNED, DONE) for node in nodes}
 
     def release(self, rules: Collection[HaRule], writing: Mapping[ApplyStep, HaRule]) -> list[ApplyStep]:
         """Return the steps. Each waits for its guest's new rule, or is impossible if HA would still need the replica.
@@ -41,6 +53,15 @@ class HeldRemovals:
             else:
                 step.depend_on(other for other, rule in writing.items() if change.guest.sid in rule.sids)
         return list(self._steps)
+
+
+def must_wait_for_successor(item: Replicas, offline: Collection[str]) -> bool:
+    """Return whether a guest's extra replicas have to stay, although all its wanted jobs that can run have run."""
+    able = (job for job in item.wanted_jobs.values() if job.target not in offline and not job.disabled)
+    after_runs = {job.target: replace(job, last_sync=1) for job in able}
+    copies = Copies.of(item.guest.node, {**item.jobs, **after_runs}.values(), item.wanted_jobs.values())
+    copies = replace(copies, working=copies.working.difference(offline), coming=frozenset())
+    return not copies.complete.intersection(item.extra) <= plan_failover(copies, None).may_go
 
 
 def failover_refusal(run: ApplyRun, state: ClusterState, wanted: HaRule, others: Mapping[str, HaRule]) -> str:

@@ -123,7 +123,7 @@ class _Planner:
         :param only: the VMIDs of the guests to plan for; None for all.
         """
         run, seen = self.run, self.run.seen
-        jobs = ReplicaSteps(run, self._found)
+        jobs = ReplicaSteps(run, self._found, self._held)
         for item in compare_replicas(self._found, seen.rules, seen.wanted.exact):
             if item.drifted and (only is None or item.guest.vmid in only):
                 jobs.add(item, self._awaited.get(item.guest.vmid, ()))
@@ -137,7 +137,7 @@ class _Planner:
             self._removals.setdefault(node, []).extend(steps)
         vmids = [vmid for vmid in seen.rules if only is None or vmid in only]
         rules = self._plan_ha_rules(vmids) if seen.wanted.ha else []
-        jobs.judge_risks(self._found.state, self._held)
+        jobs.judge_risks(self._found.state)
         self.steps += [*jobs.steps, *rules]
 
     def add_repairs(self) -> None:

@@ -4,6 +4,8 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from ...api import read
 from ...api.errors import Conflict, TimedOut
 from ...api.session import Session
@@ -35,20 +37,21 @@ def find_starting_migration(session: Session, guest: Guest) -> MoveHandle | None
     return find_move_in_tasks(session, guest)[1]
 
 
+def is_quiet(session: Session, guest: Guest) -> bool:
+    """Return whether no disk move, request to HA or migration to this node is in progress for a guest."""
+    own = guest_history(session, guest.vmid, guest.node).of_type(*DISK_MOVES, HA_MOVE_REQUEST)
+    return not own.running() and not any(move_tasks_on_other_nodes(session, guest))
+
+
 def await_moves(session: Session, guest: Guest, timeout: float) -> bool:
     """Wait for a disk move, a request to HA, or the end of a migration to this node. Return whether there was one.
 
     :param timeout: the time limit in seconds; 0 for none.
     :raises TimedOut: the task has not ended in time.
     """
-
-    def is_quiet() -> bool:
-        own = guest_history(session, guest.vmid, guest.node).of_type(*DISK_MOVES, HA_MOVE_REQUEST)
-        return not own.running() and not any(move_tasks_on_other_nodes(session, guest))
-
-    if is_quiet():
+    if is_quiet(session, guest):
         return False
     until = session.clock.monotonic() + timeout if timeout else None
-    if not wait(is_quiet, session.clock, until, POLL_S, f"the move of {guest.label} to end"):
+    if not wait(partial(is_quiet, session, guest), session.clock, until, POLL_S, f"the move of {guest.label} to end"):
         raise TimedOut(f"An earlier move of {guest.label} did not end within {timeout:g} s. Run this again to wait.")
     return True

@@ -28,6 +28,7 @@ from ...planning.layout.steps import LayoutStep, plan_steps
 from ...planning.layout.wish import Layout, Wish, layout_of
 from ..locate import find_guest, find_node
 from ..replication.read import read_jobs, read_verdicts
+from ..snapshot.collect import start_obstacles
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,6 +70,7 @@ def read_plan(session: Session, seen: Resources, name: str, wish: Wish) -> Layou
         replication_jobs=jobs,
         # The rule of a guest that HA ignores for now will count again.
         ha_rules=read.ha_rules(session) if guest.hastate is not None else (),
+        start_obstacles=start_obstacles(session, [guest]),
     )
     layout = layout_of(wish, state, guest)
     _require_possible(state, guest, config, layout)

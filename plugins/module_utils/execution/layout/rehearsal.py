@@ -12,7 +12,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from ...api import read
-from ...api.errors import ApiError, Invalid, MobilityError, NodeUnreachable, TaskFailed
+from ...api.errors import ApiError, Conflict, Invalid, MobilityError, NodeUnreachable, TaskFailed
 from ...api.session import Session
 from ...checks import backup, disks, ha_recovery, space
 from ...checks.afterwards import new_findings
@@ -22,13 +22,12 @@ from ...checks.finding import Finding, Severity
 from ...checks.ha_rules import RuleChange
 from ...checks.layout import check_only_own_node, check_rule_fits_replicas, looks_like_failover
 from ...checks.replica_loss import check_failed_over
-from ...checks.replication_jobs import NO_SPACE, check_first_copy, check_old_volumes
+from ...checks.replication_jobs import NO_SPACE, check_first_copy, check_old_volumes, first_copy_needs, pool_of
 from ...checks.scope import Scope
 from ...common.ignoring import ignoring
 from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import GuestConfig
 from ...model.ha.ha_config import partner_groups
-from ...model.moves.predicted_precondition import predict_precondition
 from ...model.moves.state_after import (
     state_after_disk_moves,
     state_after_migration,
@@ -40,21 +39,23 @@ from ...model.moves.state_after import (
 from ...model.moves.volume_transfer import Route
 from ...model.replication.jobs import ReplicationJob
 from ...model.state import ClusterState
+from ...model.storage.disk import DiskKind
+from ...model.storage.storage_types import ZFS
+from ...model.storage.storages import SeenVolume
 from ...model.verdicts.replica import Evidence, Replica, replicated_disks
 from ...planning.layout.outlook import JudgedStep, cost_of_copies, describe_settings
-from ...planning.layout.rule import plan_rule_change
 from ...planning.layout.steps import LayoutStep, Operation
 from ...planning.layout.wish import is_of_user, users_replicas
 from ...planning.placement.cost import Cost, expected_cost
-from ...planning.replication.ha_rules import rules_after
+from ...planning.replication.ha_rules import propose_rules, rules_after
 from ...planning.replication.replica_set import plan_guest_jobs
 from ...planning.replication.risks import wrong_choices_by_rules
+from ...work.claims import ReplicaClaim
 from ..changes import refuse_blocking
 from ..move.policy import resolve_placement
-from ..move.prepare import snapshot_for_moves
-from ..move.targets import GuestEvidence, MoveContext, choose_mode, fit_request, judge_targets
+from ..move.prepare import decide_move, snapshot_for_moves
+from ..move.targets import MoveContext
 from ..move.way import check_sync_and_storage_rights
-from ..power.left_off import require_none_left_off
 from ..replication.decide import check_jobs
 from ..replication.policy import HA_USES
 from ..replication.read import PARTS
@@ -62,6 +63,7 @@ from ..replication.shortfall import describe_failing_job
 from ..rights import recent_rights, require_privileges
 from ..selector import Selector
 from ..snapshot.collect import SnapshotParts, collect_snapshot
+from ..snapshot.pools import read_layout
 from ..storage import move_disk
 from ..storage.prepare import decide_disks
 from .read import LayoutPlan
@@ -89,6 +91,7 @@ class Rehearsal:
 
     :ivar state: the cluster after the steps that have been judged.
     :ivar warnings: what the checks of jobs have to say.
+    :ivar new_replicas: the space that its first copies take.
     """
 
     session: Session
@@ -98,6 +101,7 @@ class Rehearsal:
     steps: list[JudgedStep] = field(default_factory=list)
     findings: list[Finding] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
+    new_replicas: list[ReplicaClaim] = field(default_factory=list)
 
     @property
     def guest(self) -> Guest:
@@ -231,7 +235,7 @@ class Rehearsal:
         self._require_no_old_volumes(step)
 
         after = state_after_disk_moves(self.own_state, moves)
-        self.state = with_guest(self.state, after)
+        self.state = self._with_pool_layouts(with_guest(self.state, after), step.storage)
         if work.restarts:
             self.state = with_guest_started(self.state, self.guest.vmid)
         # What a thin pool holds is all that a later migration knows of the data in its volumes.
@@ -241,6 +245,17 @@ class Rehearsal:
         copies = cost_of_copies(self.state, self.guest, [job for job in jobs if job.target in step.nodes])
         cost = replace(work.cost, bytes=work.cost.bytes + copies.bytes, seconds=work.cost.seconds + copies.seconds)
         return JudgedStep(step, self.guest.node, cost, exposed_s=copies.seconds if has_failover else 0.0)
+
+    def _with_pool_layouts(self, state: ClusterState, name: str) -> ClusterState:
+        """Return the state with the layouts of a storage's pools. A snapshot only has those that local disks need."""
+        storage, holders = state.storage(name), self.plan.layout.holders
+        if storage is None or storage.type != ZFS:
+            return state
+        rows = list(state.storage_status)
+        for number, row in enumerate(rows):
+            if row.storage == name and row.node in holders and row.active and not row.layout:
+                rows[number] = replace(row, layout=read_layout(self.session, *pool_of(storage, row.node)))
+        return replace(state, storage_status=tuple(rows))
 
     def _require_no_old_volumes(self, step: LayoutStep) -> None:
         """Refuse to move the disks while a node that is to copy them has volumes that may get the same names."""
@@ -257,7 +272,18 @@ class Rehearsal:
                 found = (item.with_other_remedy(remedy) for item in check_old_volumes(guest, replica, ()))
                 self._refuse([replace(item, severity=Severity.BLOCK) for item in found])
 
+    def _look_for_moved_cloudinit(self, node: str) -> None:
+        """Note an old volume on a node that has the name which the cloud-init drive gets on its new storage."""
+        known = {disk.volid for disk in self.plan.config.disks}
+        for disk in self.config.disks:
+            if disk.kind is DiskKind.CLOUDINIT and disk.storage and disk.volid not in known:
+                with ignoring(ApiError):
+                    listed = read.volumes(self.session, node, disk.storage, self.guest.vmid)
+                    old = [SeenVolume(node, disk.volid) for volume in listed if "-cloudinit" in volume.volid]
+                    self.state = replace(self.state, volumes=(*self.state.volumes, *old))
+
     def _migrate(self, step: LayoutStep, _has_failover: bool) -> JudgedStep:
+        self._look_for_moved_cloudinit(step.nodes[0])
         session, state, guest, seen = self.session, self.state, self.guest, self.plan.seen
         request, policy = self.request.for_migration(guest.vmid, step, session.connection)
         is_managed = state.managed(guest)
@@ -270,21 +296,15 @@ class Rehearsal:
         require_privileges(recent_rights(session), uses, f"to migrate {guest.label}", vmid=[guest.vmid])
 
         judge = resolve_placement(policy, seen.guests, seen.nodes).judge
-        evidence = GuestEvidence(
-            guest,
-            predict_precondition(state, guest),
-            state.ha if is_managed else None,
-            jobs=state.jobs_of(guest.vmid),
-            rules=state.rules_of(guest.sid) if is_managed else (),
-        )
-        request = fit_request(request, guest, None, managed=is_managed)
-        around = MoveContext(state, seen, judge=judge, is_only_move=True)
-        choice = judge_targets(request, around, state, evidence, choose_mode(guest, "auto", guest.running))
-        if choice.is_blocked:
-            raise choice.refusal()
-        facts, findings = choice.best
+        guests = tuple(guest if item.vmid == guest.vmid else item for item in seen.guests)
+        around = MoveContext(state, replace(seen, guests=guests), judge=judge, is_only_move=True, is_foreseen=True)
+        decision = decide_move(session, request, around)
+        facts, findings = decision.facts, decision.findings
+        if facts is None:
+            raise Conflict(
+                f"Somebody else migrates {guest.label}. Run this again when it has arrived.", guest=guest.vmid
+            )
         check_sync_and_storage_rights(session, request, facts)
-        require_none_left_off(session, [guest] if facts.shutdown is not None else [])
         self._refuse_unsure_space(findings)
         self.findings += findings
 
@@ -307,7 +327,9 @@ class Rehearsal:
         self.warnings += todo.gaps
         for target in todo.first_copies:
             if target not in self.plan.replicas or request.repair:
-                self._refuse_unsure_space(check_first_copy(self.state, guest, target, {}))
+                self._refuse_unsure_space(check_first_copy(self.state, guest, target, dict(todo.taken)))
+            for storage, need in first_copy_needs(self.state, guest, target).items():
+                self.new_replicas.append(ReplicaClaim(guest.vmid, target, storage, need.least_lasting, need.lasting))
 
         cost = cost_of_copies(self.state, guest, [todo.after[job.id] for job in todo.wanted if not job.last_sync])
         now = self.state.collected_at or 1
@@ -323,8 +345,8 @@ class Rehearsal:
     def _set_rule(self, step: LayoutStep, _has_failover: bool) -> JudgedStep:
         state, guest = self.state, self.guest
         require_privileges(recent_rights(self.session), HA_USES["create"], f"to write the HA rule of {guest.label}")
-        as_group = any(rule.group for rule in state.ha_rules)
-        change = plan_rule_change(guest.sid, step.nodes, state.ha_rules, as_group=as_group)
+        has_groups = any(rule.group for rule in state.ha_rules)
+        change = propose_rules({guest.sid: (guest.node, frozenset(step.nodes))}, state.ha_rules, alone=not has_groups)
         rules = tuple(rules_after(change, state.ha_rules).values())
         for proposal in change.proposals:
             self._refuse(RULE_IS_WRITTEN.judge(RuleChange(proposal.as_rule(), rules, len(state.nodes))))
@@ -371,7 +393,8 @@ def _read_state(session: Session, plan: LayoutPlan) -> ClusterState:
     if state.config(guest.vmid) is None:
         state = replace(state, guest_configs=(*state.guest_configs, plan.config))
     others = (job for job in state.replication_jobs if job.guest != guest.vmid)
-    return replace(state, replication_jobs=(*others, *plan.state.replication_jobs))
+    jobs = (*others, *plan.state.replication_jobs)
+    return replace(state, replication_jobs=jobs, start_obstacles=plan.state.start_obstacles)
 
 
 def _partners(state: ClusterState, guests: Collection[Guest], guest: Guest) -> list[Guest]:

@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from contextlib import closing
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -12,16 +13,19 @@ from ...api import read
 from ...api.errors import Conflict, MobilityError, TaskFailed
 from ...api.session import Session
 from ...checks.finding import Finding
-from ...checks.layout import check_rule_fits_replicas
+from ...checks.layout import check_rule_fits_replicas, describe_unused_replicas
 from ...checks.replica_loss import check_failed_over
+from ...common.ignoring import ignoring
 from ...common.quantity import join_with_and
 from ...model.cluster.resources import Guest
 from ...model.state import ClusterState
 from ...model.verdicts.final_state import GuestStart
 from ...planning.layout.outlook import JudgedStep
-from ...planning.layout.rule import node_rule_of, plan_rule_change
 from ...planning.layout.steps import LayoutStep, Operation
+from ...planning.layout.wish import Wish, node_rule_of
+from ...planning.replication.ha_rules import propose_rules
 from ...planning.replication.replica_set import describe_job
+from ...work.claims import Claims
 from ...work.report import Report, Row
 from ..changes import warnings_of
 from ..executor.migrate import ChosenGuests, migrate
@@ -33,10 +37,11 @@ from ..replication import job
 from ..replication.ha_rules import read_ha, write_rules
 from ..storage import move_disk
 from ..storage.shutdown import plan_pending_restart
-from .earlier_work import await_moves, find_starting_migration, require_no_unfinished_work
+from .earlier_work import await_moves, find_starting_migration, is_quiet, require_no_unfinished_work
 from .read import LayoutPlan, read_plan
 from .rehearsal import Rehearsal, drop_interim_findings, rehearse
 from .request import LayoutRequest
+from .settle import has_failover, step_back_to_rule, wish_for_now
 
 Result = dict[str, Any]
 
@@ -96,7 +101,15 @@ class _LayoutRun:
 
         # The list of guests shows a start or a stop only after some seconds.
         ran = not self.check and read.is_running(self.session, plan.guest)
-        rehearsal = rehearse(self.session, self.request, plan, starts=starts and self.check)
+        if self.check:
+            return self._show_and_take(plan, rehearse(self.session, self.request, plan, starts=starts), ran=ran)
+        with closing(Claims(self.session.clock, (node.name for node in plan.seen.nodes))) as claims:
+            with claims.turn():
+                rehearsal = rehearse(self.session, self.request, plan, starts=False)
+                claims.add_replicas(plan.guest.vmid, rehearsal.new_replicas)
+            return self._show_and_take(plan, rehearsal, ran=ran)
+
+    def _show_and_take(self, plan: LayoutPlan, rehearsal: Rehearsal, *, ran: bool) -> Result:
         self.report.findings(found.as_dict() for found in rehearsal.findings)
         for judged in rehearsal.steps:
             if judged.changes:
@@ -176,11 +189,41 @@ class _LayoutRun:
         try:
             self._take(plan, judged)
         except MobilityError as error:
+            if judged.step.action in (Operation.MOVE_DISKS, Operation.MIGRATE):
+                self._protect_what_has_moved(plan)
+            error.message += self._describe_lost_failover(plan)
             if later:
                 left = "; ".join(item.what for item in later)
                 error.message += f" These steps are left for the next run: {left}."
             drop_interim_findings(error, plan.guest)
             raise
+
+    def _protect_what_has_moved(self, start: LayoutPlan) -> None:
+        """After a failed move, replicate the disks that have moved, or take the HA rule back if none has."""
+        with ignoring(MobilityError):
+            now = self._read_as(Wish())
+            if now.guest.lock or not is_quiet(self.session, now.guest):
+                return
+            steps = step_back_to_rule(start, now)
+            if wish := wish_for_now(start, now, self.request.wish):
+                now = self._read_as(wish)
+                steps = [step for step in now.steps if step.action in (Operation.REPLICATE, Operation.SET_RULE)]
+            for step in steps:
+                self._take(now, JudgedStep(step, now.guest.node))
+
+    def _describe_lost_failover(self, start: LayoutPlan) -> str:
+        """Return a sentence, with a blank before it, if HA could recover the guest at the start and cannot now."""
+        if not has_failover(start):
+            return ""
+        verb = "may be unable to"
+        with ignoring(MobilityError):
+            if has_failover(self._read_as(Wish())):
+                return ""
+            verb = "cannot"
+        return f" HA {verb} recover {start.guest.label} until this task has finished."
+
+    def _read_as(self, wish: Wish) -> LayoutPlan:
+        return read_plan(self.session, read_resources(self.session), self.request.guest, wish)
 
     def _take(self, plan: LayoutPlan, judged: JudgedStep) -> None:
         step, guest = judged.step, plan.guest
@@ -189,7 +232,7 @@ class _LayoutRun:
         elif step.action is Operation.MIGRATE:
             self._migrate(guest, step)
         elif step.action is Operation.SET_RULE:
-            self._set_rule(guest, step)
+            self._set_rule(replace(guest, node=judged.node), step)
         else:
             request = self.request.for_jobs(guest.vmid, judged.node, step, plan.layout)
             self._note(job.run(self.session, request, _Progress(self.report), check=self.check))
@@ -205,7 +248,8 @@ class _LayoutRun:
 
     def _set_rule(self, guest: Guest, step: LayoutStep) -> None:
         ha = read_ha(self.session)
-        write_rules(self.session, plan_rule_change(guest.sid, step.nodes, ha.rules, as_group=ha.kind == "group"), ha)
+        wishes = {guest.sid: (guest.node, frozenset(step.nodes))}
+        write_rules(self.session, propose_rules(wishes, ha.rules, alone=ha.kind == "rule"), ha)
         self.changed = True
 
     def _note(self, result: Mapping[str, Any]) -> None:
@@ -236,6 +280,7 @@ class _LayoutRun:
     def _values(self, plan: LayoutPlan, end: ClusterState, steps: list[JudgedStep], findings: list[Finding]) -> Result:
         changing = [judged for judged in steps if judged.changes]
         guest = plan.guest
+        self.warnings += describe_unused_replicas(end)
         return {
             "changed": self.changed,
             "guest": {"vmid": guest.vmid, "type": guest.type, "name": guest.name},

@@ -61,6 +61,7 @@ class MoveContext:
     :ivar timed: whether the caller needs the cost of the move.
     :ivar judges_cluster: whether findings about the cluster count too, because no plan has weighed them.
     :ivar is_only_move: whether the call has no other move, so that this one gets the findings of a whole plan.
+    :ivar is_foreseen: whether ``state`` and ``seen`` are predictions, so that nothing is read of the guest.
     """
 
     state: ClusterState | None
@@ -75,6 +76,7 @@ class MoveContext:
     timed: bool = False
     judges_cluster: bool = True
     is_only_move: bool = False
+    is_foreseen: bool = False
 
     @property
     def whereabouts(self) -> Whereabouts:

@@ -29,6 +29,7 @@ from ...model.storage.storages import Storage, StorageStatus
 from ...model.verdicts.replica import dataset_of, replicated_disks
 from ...model.zfs.zfs_space import SpaceNeed, VolumeCopy, ZfsPlace, zfs_space
 from ...planning.replication.replica_set import GuestPlan
+from ...work.claims import Claims
 from ..rights import recent_rights
 from ..zfs.reservations import read_zvols
 
@@ -74,7 +75,23 @@ def count_first_copies(
     for target, own in new.items():
         if any(job.target == target for job in jobs):
             _count_on_target(reading, state, target, own, coming)
+    for pool, need in claimed_space(session, state, {plan.guest.vmid for plan in plans}, jobs).items():
+        found.taken[pool] = found.taken.get(pool, SpaceNeed()) + need
     return found
+
+
+def claimed_space(
+    session: Session, state: ClusterState, own: Collection[int], jobs: Iterable[ReplicationJob]
+) -> dict[tuple[str, str], SpaceNeed]:
+    """Return by node and pool what other tasks have claimed for replicas that have none of these jobs yet."""
+    with_job = {(job.guest, job.target) for job in jobs}
+    taken: dict[tuple[str, str], SpaceNeed] = {}
+    for claim in Claims(session.clock, (node.name for node in state.nodes)).replicas():
+        storage = state.storage(claim.storage)
+        if storage is not None and claim.vmid not in own and (claim.vmid, claim.node) not in with_job:
+            pool = pool_of(storage, claim.node)
+            taken[pool] = taken.get(pool, SpaceNeed()) + SpaceNeed.between(claim.least, claim.most, claim.most)
+    return taken
 
 
 def _read_coming_copies(

@@ -4,18 +4,32 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from typing import Any
 
-from ...api.errors import NotImplementedByRelease
+from ...api.errors import Conflict, MobilityError, Modified, NotImplementedByRelease
 from ...api.session import Session
+from ...common.grouped import group_by_key
 from ...common.ignoring import ignoring
-from ...model.ha.ha_config import NODES, HaResource, HaRule, parse_groups_as_rules, parse_ha_resource, parse_ha_rule
-from ...planning.replication.ha_rules import HaJudgement
+from ...common.quantity import join_with_and
+from ...model.ha.ha_config import (
+    NODES,
+    REPLICAS_COMMENT,
+    HaResource,
+    HaRule,
+    our_rules,
+    parse_groups_as_rules,
+    parse_ha_resource,
+    parse_ha_rule,
+)
+from ...planning.replication.ha_rules import HaJudgement, RuleProposal
 
 RULES = "/cluster/ha/rules"
 RESOURCES = "/cluster/ha/resources"
 GROUPS = "/cluster/ha/groups"
-_COMMENT = "nodes that hold the replicas"
+_RACES = 50
+"""How often others may change the rules between a reading and its write. Each fork of a play may do so twice."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,11 +37,13 @@ class HaSettings:
     """The HA resources and their rules.
 
     :ivar kind: ``rule``, or before 9.0 ``group``.
+    :ivar gone: the guests that rules name although they have left HA. Proxmox VE refuses a write that names one.
     """
 
     resources: list[HaResource] = field(default_factory=list)
     rules: list[HaRule] = field(default_factory=list)
     kind: str = "rule"
+    gone: frozenset[str] = frozenset()
 
 
 def read_ha(session: Session) -> HaSettings:
@@ -37,58 +53,126 @@ def read_ha(session: Session) -> HaSettings:
         return HaSettings()
     with ignoring(NotImplementedByRelease):
         return HaSettings(resources, list(parse_groups_as_rules(session.get(GROUPS) or (), resources)), "group")
-    managed = {resource.sid for resource in resources}
-    return HaSettings(resources, [_as_writable(parse_ha_rule(row), managed) for row in session.get(RULES) or ()])
+    rules = [parse_ha_rule(row) for row in session.get(RULES) or ()]
+    gone = frozenset(sid for rule in rules for sid in rule.sids) - {resource.sid for resource in resources}
+    return HaSettings(resources, [_without(rule, gone) if rule.is_for_replicas else rule for rule in rules], gone=gone)
 
 
-def _as_writable(rule: HaRule, managed: set[str]) -> HaRule:
-    """Return a rule of ours without the guests that have left HA. Proxmox VE refuses a write that names one."""
-    if not rule.is_for_replicas:
-        return rule
-    return replace(rule, sids=tuple(sid for sid in rule.sids if sid in managed))
+def _without(rule: HaRule, sids: Collection[str]) -> HaRule:
+    return replace(rule, sids=tuple(sid for sid in rule.sids if sid not in sids))
 
 
 def write_rules(session: Session, wanted: HaJudgement, ha: HaSettings) -> list[str]:
-    """Create and change rules as proposed, and return their names. Rules of others are never changed."""
-    if ha.kind == "rule":
-        _write_rules(session, wanted)
-    else:
+    """Create and change rules as proposed, and return their names. Rules of others are never changed.
+
+    :raises MobilityError: a write has failed. Its guests have their former rules, or the message says so.
+    """
+    if ha.kind == "group":
         _write_groups(session, wanted, ha)
+        return [item.rule for item in wanted.proposals]
+    writer = _RuleWriter(session, ha.gone)
+    rests = {name: set(sids) for name, sids in wanted.rest.items()}
+    former = {sid: rule for sid, rule in our_rules(ha.rules).items() if sid not in rests.get(rule.id, (sid,))}
+    for item in wanted.proposals:
+        writer.move({sid: former.pop(sid) for sid in item.added if sid in former}, item)
+    writer.take_out(former)
     return [item.rule for item in wanted.proposals]
 
 
-def _write_rules(session: Session, wanted: HaJudgement) -> None:
-    for name, rest in wanted.rest.items():
-        # A resource can only be in one rule, so it leaves its former one first.
-        if rest:
-            session.put(f"{RULES}/{name}", {"type": NODES, "resources": ",".join(rest)})
+@dataclass(frozen=True, slots=True)
+class _RuleWriter:
+    """Changes the members of rules. Other tasks may change the same rules, so each write rests on a fresh reading."""
+
+    session: Session
+    gone: frozenset[str]
+
+    def move(self, former: Mapping[str, HaRule], item: RuleProposal) -> None:
+        """A resource can only be in one rule, so it leaves its former one first. A failure puts it back."""
+        try:
+            self.take_out(former)
+            self._put_in(item.added, item.as_rule(), is_new=not item.exists)
+        except MobilityError as error:
+            try:
+                self._put_back(former)
+            except MobilityError:
+                error.message += f" {join_with_and(sorted(former))} may have no HA rule now. Run this again."
+            raise
+
+    def take_out(self, former: Mapping[str, HaRule]) -> None:
+        for name, sids in group_by_key((rule.id, sid) for sid, rule in former.items()).items():
+            for _attempt in range(_RACES):
+                with ignoring(Modified):
+                    self._try_to_take_out(name, set(sids))
+                    break
+            else:
+                raise _contested(name)
+
+    def _try_to_take_out(self, name: str, sids: Collection[str]) -> None:
+        rules, digest = self._read()
+        if name not in rules:
+            return
+        if rest := _without(rules[name], sids).sids:
+            self.session.put(f"{RULES}/{name}", {"type": NODES, "resources": ",".join(rest), "digest": digest})
         else:
-            session.delete(f"{RULES}/{name}")
-    for item in wanted.proposals:
-        values = {
-            "type": NODES,
-            "resources": ",".join(item.resources),
-            "nodes": ",".join(item.nodes),
-            "strict": True,
-        }
-        if item.exists:
-            session.put(f"{RULES}/{item.rule}", values)
-        else:
-            session.post(RULES, {"rule": item.rule, "comment": _COMMENT, **values})
+            self.session.delete(f"{RULES}/{name}")
+
+    def _put_in(self, sids: Sequence[str], wanted: HaRule, *, is_new: bool = False) -> None:
+        for attempt in range(_RACES):
+            # The resources have no rule at this moment, so a new one is written without another look.
+            rules, digest = ({}, None) if is_new and not attempt else self._read()
+            with ignoring(Modified):
+                return self._try_to_put_in(sids, wanted, rules.get(wanted.id), digest)
+        raise _contested(wanted.id)
+
+    def _try_to_put_in(self, sids: Sequence[str], wanted: HaRule, present: HaRule | None, digest: str | None) -> None:
+        members = {*sids, *(present.sids if present is not None else ())}
+        values = {"type": NODES, "resources": ",".join(sorted(members)), "strict": wanted.strict}
+        if present is None:
+            self.session.post(RULES, {"rule": wanted.id, **values, **_nodes_and_comment(wanted, None)})
+            return
+        if members <= set(sids):
+            values |= _nodes_and_comment(wanted, present)
+        elif present.nodes.keys() != wanted.nodes.keys():
+            raise _contested(wanted.id)
+        self.session.put(f"{RULES}/{wanted.id}", {**values, "digest": digest})
+
+    def _put_back(self, former: Mapping[str, HaRule]) -> None:
+        ruled = our_rules(self._read()[0].values()) if former else {}
+        free = group_by_key((rule.id, sid) for sid, rule in former.items() if sid not in ruled)
+        for sids in free.values():
+            self._put_in(sids, former[sids[0]])
+
+    def _read(self) -> tuple[dict[str, HaRule], str | None]:
+        """Return the rules by ID, and the digest of their file."""
+        rows = self.session.get(RULES) or ()
+        rules = (_without(parse_ha_rule(row), self.gone) for row in rows)
+        return {rule.id: rule for rule in rules}, next((row.get("digest") for row in rows), None)
+
+
+def _contested(name: str) -> Conflict:
+    return Conflict(f"Another user is changing the HA rule {name} at the same time. Run this again.")
+
+
+def _nodes_and_comment(wanted: HaRule, present: HaRule | None) -> dict[str, Any]:
+    """Return these parameters of a rule or group. The comment shows later runs if somebody has narrowed it."""
+    words = (f"{node}:{rank}" if rank else node for node, rank in wanted.nodes.items())
+    is_ours = present is None or present.comment.partition(":")[0] == REPLICAS_COMMENT
+    comment = wanted.comment or f"{REPLICAS_COMMENT}: {', '.join(wanted.nodes)}"
+    return {"nodes": ",".join(words), "comment": comment if is_ours else None}
 
 
 def _write_groups(session: Session, wanted: HaJudgement, ha: HaSettings) -> None:
     """Put resources into a restricted group for each proposed rule. Empty groups stay."""
-    members = {group.id: group.sids for group in ha.rules}
+    groups = {group.id: group for group in ha.rules}
     for item in wanted.proposals:
-        values = {"nodes": ",".join(item.nodes), "restricted": True}
-        if item.rule in members:
+        values = {**_nodes_and_comment(item.as_rule(), groups.get(item.rule)), "restricted": True}
+        if item.exists:
             session.put(f"{GROUPS}/{item.rule}", values)
         else:
-            session.post(GROUPS, {"group": item.rule, "comment": _COMMENT, **values})
+            session.post(GROUPS, {"group": item.rule, **values})
         for sid in item.added:
             session.put(f"{RESOURCES}/{sid}", {"group": item.rule})
     regrouped = {sid for item in wanted.proposals for sid in item.resources}
     for name, rest in wanted.rest.items():
-        for sid in sorted(set(members[name]) - {*rest, *regrouped}):
+        for sid in sorted(set(groups[name].sids) - {*rest, *regrouped}):
             session.put(f"{RESOURCES}/{sid}", {"delete": "group"})

@@ -4,11 +4,12 @@
 
 from __future__ import annotations
 
+import hashlib
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from ...common.codec import from_api_row
+from ...common.codec import UNSAVED, from_api_row
 from ...common.grouped import group_by_key
 from ...common.names import NodeName, RuleName, Sentence
 from ...common.propstring import parse_bool, parse_list
@@ -18,6 +19,9 @@ FORMER_GROUP = "ha-group-"
 """The upgrade to Proxmox VE 9 turns each group into a rule with this prefix."""
 FOR_REPLICAS = "replicas-"
 """The prefix of the rules that the collection writes to keep guests on the nodes with their replicas."""
+REPLICAS_COMMENT = "nodes that hold the replicas"
+"""The comment of such a rule. A colon and the nodes that it was written with may follow."""
+_LONGEST_NAME = 60
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,6 +71,7 @@ class HaRule:
     errors: tuple[Sentence, ...] = ()
     group: bool = False
     failback: bool = True
+    comment: str = field(default="", compare=False, metadata=UNSAVED)
 
     @property
     def active(self) -> bool:
@@ -83,11 +88,36 @@ class HaRule:
         """Whether the collection has written the rule, and so may change it."""
         return self.name.startswith(FOR_REPLICAS)
 
+    def has_lost(self, node: str) -> bool:
+        """Return whether somebody has taken a node out of this rule of ours, which lacks it."""
+        start, _colon, written = self.comment.partition(":")
+        if start == REPLICAS_COMMENT and written:
+            return node in parse_list(written)
+        names = (replica_rule_name(self.nodes), *map(own_rule_name, self.sids))
+        return self.name.partition("_")[0] not in names
+
     def prefers(self, node: str, other: str) -> bool:
         """Return whether this node affinity rule prefers ``node`` to ``other``."""
         if not self.positive:
             return other in self.nodes and node not in self.nodes
         return self.nodes.get(node, -1) > self.nodes.get(other, -1)
+
+
+def replica_rule_name(nodes: Iterable[str]) -> str:
+    """Return the name of the rule that guests on these nodes share."""
+    name = FOR_REPLICAS + "-".join(sorted(nodes))
+    return name if len(name) <= _LONGEST_NAME else FOR_REPLICAS + hashlib.sha256(name.encode()).hexdigest()[:16]
+
+
+def own_rule_name(sid: str) -> str:
+    """Return the name of a rule for one guest alone. That can be changed in place, so the guest is never without it."""
+    return FOR_REPLICAS + sid.replace(":", "-")
+
+
+def our_rules(rules: Iterable[HaRule]) -> dict[str, HaRule]:
+    """Return the enabled node affinity rules that the collection has written, by resource."""
+    ours = (rule for rule in rules if rule.type == NODES and rule.is_for_replicas and not rule.disabled)
+    return {sid: rule for rule in ours for sid in rule.sids}
 
 
 def parse_ha_resource(row: Mapping[str, Any]) -> HaResource:
@@ -114,6 +144,7 @@ def parse_ha_rule(row: Mapping[str, Any]) -> HaRule:
         strict=parse_bool(row.get("strict")),
         disabled=parse_bool(row.get("disable")),
         errors=tuple(_flatten_errors(errors)),
+        comment=str(row.get("comment") or ""),
     )
 
 
@@ -130,6 +161,7 @@ def parse_groups_as_rules(rows: Iterable[Mapping[str, Any]], resources: Iterable
             strict=parse_bool(row.get("restricted")),
             group=True,
             failback=not parse_bool(row.get("nofailback")),
+            comment=str(row.get("comment") or ""),
         )
         for row in rows
     )

@@ -54,8 +54,9 @@ def state_after_disk_moves(before: ClusterState, moves: Sequence[DiskMove]) -> C
         if move.renamed:
             disks.append(_on_storage(disk, storage))
             continue
-        # Only the owner in the name of the copy is known, and matters.
-        volid = f"{storage}:vm-{config.vmid}-{disk.key}"
+        # Only the owner in the name of the copy is known, and matters. A cloud-init drive always has the same name.
+        name = "cloudinit" if disk.kind is DiskKind.CLOUDINIT else disk.key
+        volid = f"{storage}:vm-{config.vmid}-{name}"
         kind = "subvol" if config.type == "lxc" and move.target.type == ZFS else move.format
         disks.append(replace(disk, storage=storage, volid=volid, base=None, size=move.size, format=kind))
         reserved.pop(disk.key, None)

@@ -17,7 +17,7 @@ from ...common.quantity import format_short_list, join_with_and
 from ...model.cluster.resources import Guest
 from ...model.guests.known_guests import format_known_guests
 from ...model.guests.placement import APART, TOGETHER, PlacementRule
-from ...model.ha.ha_config import HaRule
+from ...model.ha.ha_config import HaRule, our_rules
 from ...model.replication.jobs import ReplicationJob
 from ...model.storage.storages import parse_bwlimits
 from ...model.storage.zfs_storage import CONTENT, values_of
@@ -200,7 +200,9 @@ def _replication_section(found: FoundCluster) -> Section:
     if rules:
         section.variables["replication_rules"] = list(_with_unique_names(rules))
     judgement = ha_judgement(found, (vmid for vmids in alike.values() for vmid in vmids))
-    if unguarded := [sid for item in judgement.proposals if not members <= set(item.nodes) for sid in item.added]:
+    changing = (sid for item in judgement.proposals if not members <= set(item.nodes) for sid in item.added)
+    ours = our_rules(found.state.ha_rules)
+    if unguarded := [sid for sid in changing if sid not in ours or not _names_only_holders(found, sid, ours[sid])]:
         section.notes.append(
             f"HA may start {format_short_list(unguarded)} on a node without a copy. Add replication_ha: create."
         )
@@ -208,6 +210,13 @@ def _replication_section(found: FoundCluster) -> Section:
     if has_our_rules and not judgement.proposals and not judgement.contradictions:
         section.variables["replication_ha"] = "create"
     return section
+
+
+def _names_only_holders(found: FoundCluster, sid: str, rule: HaRule) -> bool:
+    """Return whether a rule is safe, although it has yet to grow by a replica."""
+    guest = found.state.guest_of(sid)
+    holders = {guest.node, *(job.target for job in found.jobs_of(guest))} if guest is not None else set()
+    return rule.strict and rule.nodes.keys() <= holders
 
 
 def _job_settings(job: ReplicationJob) -> _JobSettings:

@@ -15,6 +15,7 @@ from ...model.records.recovery import holding_recovery_node
 from ...model.replication.jobs import ReplicationJob
 from ...model.state import ClusterState
 from ...model.verdicts.replica import Replica
+from ..replication.failover import Copies
 from ..replication.ha_rules import HaJudgement, plan_replica_ha_rules
 from ..replication.policy import PolicyRule
 from ..replication.replica_set import Settings
@@ -220,13 +221,14 @@ def guests_without_rule(found: FoundCluster, rules: Rules) -> list[dict[str, obj
 
 
 def ha_judgement(found: FoundCluster, vmids: Iterable[int]) -> HaJudgement:
-    """Judge whether HA keeps these guests on the nodes that their jobs lead to."""
-    holders = {}
-    for guest in filter(None, map(found.state.guest, vmids)):
-        if targets := [job.target for job in found.jobs_of(guest)]:
-            holders[guest.sid] = tuple(sorted({found.replica_node(guest), *targets}))
+    """Judge whether HA keeps these guests on the nodes that have their data."""
     state = found.state
-    return plan_replica_ha_rules(holders, state.ha_resources, state.ha_rules, [node.name for node in state.nodes])
+    copies = {}
+    for guest in filter(None, map(state.guest, vmids)):
+        if jobs := found.jobs_of(guest):
+            copies[guest.sid] = Copies.of(found.replica_node(guest), jobs, jobs)
+    members = [node.name for node in state.nodes]
+    return plan_replica_ha_rules(copies, state.ha_resources, state.ha_rules, members, state)
 
 
 def ha_items(judgement: HaJudgement) -> Iterator[Item]:

@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The steps that give a guest its layout, in their order. Whether they are possible is not judged here.
 
-The order is: gain first, then move, and give up last. HA's rule only names nodes that have the guest's disks, except
-before the guest leaves shared storage, where no such order exists.
+The order is: gain first, then move, and give up last. HA's rule only names nodes that have the guest's disks, and
+the target of a migration.
 """
 
 from __future__ import annotations
@@ -15,11 +15,13 @@ from dataclasses import dataclass
 from ...common.propstring import natural_sort_key
 from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import GuestConfig
+from ...model.ha.ha_config import NODES, HaRule, our_rules, replica_rule_name
 from ...model.state import ClusterState
 from ...model.storage.storage_types import ZFS
 from ...model.storage.storages import Storage
-from .rule import node_rule_of, our_rule_of
-from .wish import Layout
+from ...model.verdicts.protection import why_no_start
+from ..replication.failover import Copies, plan_failover
+from .wish import Layout, node_rule_of
 
 
 class Operation(enum.Enum):
@@ -73,7 +75,8 @@ class _Order:
     :ivar jobs: the targets of the guest's jobs.
     :ivar sound: those of them that have a complete replica, and a job that works.
     :ivar outdated: those whose job does not have the wanted settings.
-    :ivar rule: the nodes of the guest's rule if the collection has written it; empty for any other, or none.
+    :ivar copied: those that have a copy, even if their job is disabled or fails.
+    :ivar rule: the guest's rule if the collection has written it.
     """
 
     def __init__(
@@ -83,6 +86,7 @@ class _Order:
         self.state = state
         self.layout = layout
         self.target = state.storage(layout.storage or "")
+        self.vmid = guest.vmid
         self.node = guest.node
         self.disks = {disk.key: disk.storage for disk in config.disks if disk.attached and disk.storage is not None}
         self._note_jobs(guest, proven)
@@ -96,15 +100,14 @@ class _Order:
         self.jobs = {job.target for job in jobs}
         self.failing = {job.target for job in jobs if job.fail_count and not (job.disabled or job.removing)}
         self.sound = {job.target for job in jobs if job.target in proven and not (job.fail_count or job.removing)}
+        self.copied = {job.target for job in jobs if not (job.has_never_run_here or job.removing)} | self.sound
         self.outdated = {job.target for job in jobs if self.layout.settings.applied(job) != job}
         self.disabled = {job.target for job in jobs if job.disabled or job.removing}
 
     def _note_rule(self, guest: Guest) -> None:
-        rule, ours = node_rule_of(self.state, guest), our_rule_of(self.state, guest)
-        self.rule = frozenset(ours.nodes) if ours is not None else frozenset()
-        self.is_rule_strict = rule is not None and rule.strict
+        self.rule = our_rules(self.state.rules_of(guest.sid)).get(guest.sid)
         needs_one = guest.managed and (self.layout.names_replicas or self.layout.had_rule)
-        self.may_write_rule = ours is not None or (rule is None and needs_one)
+        self.may_write_rule = self.rule is not None or (node_rule_of(self.state, guest) is None and needs_one)
 
     # ------------------------------------------------ what is
 
@@ -148,11 +151,14 @@ class _Order:
                 self._replicate((kept & self.disabled) - self.resting)
             self._remove(self.jobs - kept)
         if self.layout.replicas and not self.local:
-            self._restrict(self.layout.holders)
+            # Nobody may be there to do this once the first disk has moved.
+            self.copied.clear()
+            self._restrict()
         copying = set() if target.shared else self.jobs - self.disabled
         self.steps.append(LayoutStep(Operation.MOVE_DISKS, _sorted(copying), storage=target.id, disks=keys))
         self.disks |= dict.fromkeys(keys, target.id)
         self.sound = copying
+        self.copied |= copying
 
     def migrate(self) -> None:
         node = self.layout.node
@@ -171,11 +177,11 @@ class _Order:
         else:
             self._remove(self.jobs)
         if self.jobs:
-            self._restrict({self.node, *self.sound})
-        elif self.rule:
-            self._restrict(self.rule | {node})
+            self._restrict(also=node)
+        elif self.rule is not None:
+            self._set_rule({*self.rule.nodes, node})
         self.steps.append(LayoutStep(Operation.MIGRATE, (node,), storage=mapped))
-        for targets in (self.jobs, self.sound, self.outdated, self.disabled):
+        for targets in (self.jobs, self.sound, self.copied, self.outdated, self.disabled):
             if node in targets:
                 # A migration to a replica reverses its job.
                 targets.remove(node)
@@ -186,9 +192,9 @@ class _Order:
         replicas = self.layout.replicas
         self._replicate((replicas - self.sound - self.resting) | (replicas & self.outdated))
         if replicas and self.layout.names_replicas:
-            self._restrict(self.layout.holders)
+            self._restrict(without=self.jobs - replicas)
         elif self.layout.names_replicas:
-            self._restrict(())
+            self._set_rule(())
         self._remove(self.jobs - replicas)
 
     # ------------------------------------------------ their parts
@@ -204,7 +210,7 @@ class _Order:
     def _leave_shared(self) -> None:
         """Jobs of such a guest copy nothing, but Proxmox VE only lets it migrate live to their targets."""
         if self.layout.names_replicas and not self.layout.replicas:
-            self._restrict(())
+            self._set_rule(())
         self._remove(self.jobs)
 
     def _migrates_to_a_replica(self) -> bool:
@@ -219,6 +225,7 @@ class _Order:
             self.jobs.update(nodes)
             running = set(nodes) - self.resting
             self.sound.update(running)
+            self.copied.update(running)
             self.outdated.difference_update(nodes)
             self.disabled.difference_update(running)
 
@@ -226,18 +233,35 @@ class _Order:
         going = _sorted(nodes)
         if not going:
             return
-        self.jobs.difference_update(going)
-        self.sound.difference_update(going)
-        if self.local and self.sound and not (self.rule and self.rule.isdisjoint(going)):
-            self._restrict({self.node, *self.sound})
+        is_named = self.rule is None or not self.rule.nodes.keys().isdisjoint(going)
+        if self.local and is_named and (self.rule is not None or self.sound.difference(going)):
+            self._restrict(without=going)
+        for targets in (self.jobs, self.sound, self.copied):
+            targets.difference_update(going)
         self.steps.append(LayoutStep(Operation.REMOVE_REPLICAS, going))
 
-    def _restrict(self, nodes: Collection[str]) -> None:
-        is_so = self.rule == frozenset(nodes) and (self.is_rule_strict or not nodes)
+    def _restrict(self, *, without: Collection[str] = (), also: str | None = None) -> None:
+        """Give the guest the rule that its copies allow now.
+
+        :param without: the nodes whose replicas go next.
+        :param also: the target of the migration that follows.
+        """
+        if not self.may_write_rule:
+            return
+        staying = frozenset(self.copied).difference(without)
+        copies = Copies(self.node, wanted=staying, complete=staying, working=frozenset(self.sound - self.disabled))
+        self._set_rule({*plan_failover(copies, self.rule, self._can_start).nodes, also or self.node})
+
+    def _can_start(self, node: str) -> bool:
+        return not why_no_start(self.state, self.vmid, node, set(self.disks.values()))
+
+    def _set_rule(self, nodes: Collection[str]) -> None:
+        rule = self.rule
+        is_so = not nodes if rule is None else rule.strict and rule.nodes.keys() == set(nodes)
         if self.may_write_rule and not is_so:
             self.steps.append(LayoutStep(Operation.SET_RULE, _sorted(nodes)))
-            self.rule = frozenset(nodes)
-            self.is_rule_strict = True
+            ranks = dict.fromkeys(nodes, 0)
+            self.rule = HaRule(replica_rule_name(nodes), NODES, nodes=ranks, strict=True) if nodes else None
 
 
 def _sorted(nodes: Iterable[str]) -> tuple[str, ...]:

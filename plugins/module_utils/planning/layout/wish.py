@@ -7,10 +7,10 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from ...model.cluster.resources import Guest
+from ...model.ha.ha_config import NODES, HaRule, our_rules
 from ...model.replication.jobs import ReplicationJob
 from ...model.state import ClusterState
-from ..replication.replica_set import Settings
-from .rule import our_rule_of
+from ..replication.replica_set import Settings, models_by_target
 
 FOR_MIGRATION = "only for a migration by pve.mobility.guest_layout"
 """The comment of a job that the user has not asked for. The run after an interrupted one removes it."""
@@ -55,13 +55,24 @@ class Layout:
 def layout_of(wish: Wish, state: ClusterState, guest: Guest) -> Layout:
     """Return the end of a wish. Replicas that are left out stay, and swap places with a guest that migrates to one."""
     node = wish.node or guest.node
-    settings = Settings(wish.schedule, rate=wish.rate, enabled=None if wish.replicas is None else True)
-    if wish.replicas is not None:
-        return Layout(node, wish.storage, frozenset(wish.replicas) - {node}, names_replicas=True, settings=settings)
     jobs = state.jobs_of(guest.vmid)
-    replicas = frozenset(job.moved(node).target for job in jobs if is_of_user(job))
-    had_rule = our_rule_of(state, guest) is not None or any(job.comment == FOR_MIGRATION_WITH_RULE for job in jobs)
+    by_later_target = {job.moved(node).target: job for job in jobs if is_of_user(job)}
+    replicas = frozenset(by_later_target if wish.replicas is None else wish.replicas) - {node}
+    replaced = (job for target, job in by_later_target.items() if target not in replicas)
+    models = by_later_target | models_by_target(sorted(replicas - by_later_target.keys()), replaced)
+    if guest.node in replicas and guest.node in models:
+        # The migration turns the job to the new node into that one.
+        models[node] = models[guest.node]
+    settings = Settings(wish.schedule, rate=wish.rate, enabled=None if wish.replicas is None else True, models=models)
+    if wish.replicas is not None:
+        return Layout(node, wish.storage, replicas, names_replicas=True, settings=settings)
+    had_rule = guest.sid in our_rules(state.ha_rules) or any(job.comment == FOR_MIGRATION_WITH_RULE for job in jobs)
     return Layout(node, wish.storage, replicas, had_rule=had_rule, settings=settings)
+
+
+def node_rule_of(state: ClusterState, guest: Guest) -> HaRule | None:
+    """Return the node affinity rule of a guest, which it may have from a partner."""
+    return next((rule for rule in state.rules_of(guest.sid) if rule.type == NODES and not rule.disabled), None)
 
 
 def users_replicas(state: ClusterState, guest: Guest) -> set[str]:

@@ -7,18 +7,31 @@ A recovered guest cannot start on a node without a copy. A strict node affinity 
 
 from __future__ import annotations
 
-import hashlib
 import itertools
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
+from functools import partial
 
 from ...checks.effects import RULE_IS_WRITTEN
 from ...checks.ha_rules import RuleChange
+from ...common.grouped import group_by_key
 from ...common.propstring import natural_sort_key
 from ...common.quantity import singular_or_plural
-from ...model.ha.ha_config import FOR_REPLICAS, NODES, HaResource, HaRule, parse_priorities
+from ...model.ha.ha_config import (
+    NODES,
+    HaResource,
+    HaRule,
+    our_rules,
+    own_rule_name,
+    parse_priorities,
+    replica_rule_name,
+)
+from ...model.state import ClusterState
+from ...model.verdicts.protection import describe_left_out, why_no_start
+from .failover import Copies, plan_failover
 
-LONGEST = 60
+Wish = tuple[str, frozenset[str]]
+"""A guest's node, and the nodes of its rule; none for no rule."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,7 +39,7 @@ class RuleProposal:
     """A rule as it should be.
 
     :ivar nodes: their names, as ``pve1:2`` if they have a priority.
-    :ivar added: the resources that are not in the rule yet.
+    :ivar added: the resources for which the rule is written.
     :ivar exists: whether the rule exists already, and so has to be changed instead of created.
     """
 
@@ -57,39 +70,118 @@ class HaJudgement:
 
     :ivar fine: resources that only run on nodes with copies.
     :ivar rest: the resources that remain in each rule that loses some, by rule ID.
+    :ivar left_out: a warning for each replica from which its guest could not start.
     """
 
     proposals: list[RuleProposal] = field(default_factory=list)
     contradictions: list[Contradiction] = field(default_factory=list)
     fine: list[str] = field(default_factory=list)
     rest: dict[str, list[str]] = field(default_factory=dict)
+    left_out: list[str] = field(default_factory=list)
 
 
 def plan_replica_ha_rules(
-    holders: Mapping[str, tuple[str, ...]],
+    copies: Mapping[str, Copies],
     resources: Iterable[HaResource],
-    rules: Iterable[HaRule],
+    rules: Collection[HaRule],
     members: Collection[str] = (),
+    starts: ClusterState | None = None,
 ) -> HaJudgement:
     """Propose HA rules that keep guests on nodes with their data, and list contradicting rules.
 
-    :param holders: nodes with the data, by resource ID.
+    :param copies: where the data of each guest is, by resource ID.
     :param members: all nodes of the cluster. No rule can send a guest astray that has a copy on each of them.
+    :param starts: a state that tells on which nodes guests cannot start; None if they can on all.
     """
-    resources, rules = list(resources), list(rules)
-    left = dict(holders)
-    refused: list[Contradiction] = []
-    found = _compare_rules_with_replicas(left, resources, rules)
+    left_out = []
+
+    def can_start(sid: str, node: str) -> bool:
+        if why := starts and why_no_start(starts, HaResource(sid).vmid, node):
+            left_out.append(describe_left_out(sid, node, why))
+        return not why
+
+    of_sid = {sid: rule for rule in rules if rule.type == NODES and not rule.disabled for sid in rule.sids}
+    holders = {sid: sorted({item.node, *item.wanted}) for sid, item in copies.items()}
+    wishes: dict[str, Wish] = {}
+    fine, against = [], []
+    for sid in sorted({item.sid for item in resources if item.state != "ignored"} & copies.keys()):
+        rule = of_sid.get(sid)
+        is_ours = rule is None or rule.is_for_replicas
+        nodes = plan_failover(copies[sid], rule, partial(can_start, sid)).nodes if is_ours else frozenset(holders[sid])
+        if rule is not None and _keeps_on(rule, nodes):
+            fine.append(sid)
+        elif rule is not None and not is_ours:
+            against.append(_contradiction(sid, rule, holders[sid]))
+        else:
+            wishes[sid] = (copies[sid].node, nodes)
+    found = propose_rules(wishes, rules)
     while conflicts := list(_refused_resources(found, rules)):
-        refused += conflicts
-        for conflict in conflicts:
-            del left[conflict.resource]
-        found = _compare_rules_with_replicas(left, resources, rules)
-    found.contradictions += refused
-    everywhere = {sid for sid, nodes in holders.items() if members and set(members) <= set(nodes)}
-    found.fine += [item.resource for item in found.contradictions if item.resource in everywhere]
-    found.contradictions = [item for item in found.contradictions if item.resource not in everywhere]
+        against += conflicts
+        refused = {conflict.resource for conflict in conflicts}
+        wishes = {sid: wish for sid, wish in wishes.items() if sid not in refused}
+        found = propose_rules(wishes, rules)
+    everywhere = {item.resource for item in against if members and set(members) <= set(holders[item.resource])}
+    against = [item for item in against if item.resource not in everywhere]
+    return replace(found, fine=[*fine, *sorted(everywhere)], contradictions=against, left_out=left_out)
+
+
+def propose_rules(wishes: Mapping[str, Wish], rules: Iterable[HaRule], *, alone: bool = False) -> HaJudgement:
+    """Return the changes that give resources these nodes. Priorities stay, and a new node gets the lowest.
+
+    :param alone: whether each resource gets a rule of its own. Otherwise those with the same nodes share one.
+    """
+    by_id = {rule.id: rule for rule in rules}
+    ours = our_rules(by_id.values())
+    written: dict[str, Mapping[str, int]] = {}
+    chosen: dict[str, str] = {}
+    for sid, (home, nodes) in wishes.items():
+        ranks = _with_priorities(nodes, ours.get(sid))
+        for name in _possible_names(sid, nodes, ours.get(sid), alone=alone):
+            rule = by_id.get(name, HaRule(name, NODES))
+            is_free = name not in written and all(wishes.get(other, ("", ()))[1] == nodes for other in rule.sids)
+            given = ranks if is_free else written.get(name, rule.nodes)
+            if rule.type == NODES and not rule.disabled and _may_join(given, ranks, home):
+                written[name], chosen[sid] = given, name
+                break
+
+    found = HaJudgement()
+    for rule in {ours[sid].id: ours[sid] for sid in wishes if sid in ours and chosen.get(sid) != ours[sid].id}.values():
+        found.rest[rule.id] = [sid for sid in rule.sids if sid not in wishes or chosen.get(sid) == rule.id]
+    for name, sids in sorted(group_by_key((name, sid) for sid, name in chosen.items()).items()):
+        staying = found.rest.get(name, by_id[name].sids if name in by_id else ())
+        words = [f"{node}:{rank}" if rank else node for node, rank in sorted(written[name].items())]
+        found.proposals.append(RuleProposal(name, words, sorted({*staying, *sids}), added=sids, exists=name in by_id))
     return found
+
+
+def _possible_names(sid: str, nodes: Collection[str], present: HaRule | None, *, alone: bool) -> Iterator[str]:
+    """Yield the names that a resource's rule may have, the usual one first."""
+    if not nodes:
+        return
+    if present is not None and present.sids == (sid,) and (alone or present.id == own_rule_name(sid)):
+        yield present.id
+    usual = own_rule_name(sid) if alone else replica_rule_name(nodes)
+    yield usual
+    yield from (f"{usual}_{number}" for number in itertools.count(2))
+
+
+def _with_priorities(nodes: Iterable[str], present: HaRule | None) -> dict[str, int]:
+    """A new group fails back, so it must not get the priorities of one that does not."""
+    given = present.nodes if present is not None and present.failback else {}
+    return {node: given.get(node, min(given.values(), default=0)) for node in nodes}
+
+
+def _may_join(given: Mapping[str, int], ranks: Mapping[str, int], home: str) -> bool:
+    """Return whether a rule with the ``given`` priorities keeps those of a guest, and leaves it on its node."""
+    if given.keys() != ranks.keys() or any(ranks.values()):
+        return given == ranks
+    return given.get(home) == max(given.values())
+
+
+def _keeps_on(rule: HaRule, nodes: Collection[str]) -> bool:
+    """Return whether a rule keeps its guests on these nodes. One of ours has to name them all."""
+    fits = rule.nodes.keys() == set(nodes) if rule.is_for_replicas else rule.nodes.keys() <= set(nodes)
+    return rule.active and rule.positive and rule.strict and fits
 
 
 def rules_after(judgement: HaJudgement, before: Iterable[HaRule]) -> dict[str, HaRule]:
@@ -118,60 +210,7 @@ def _refused_resources(judgement: HaJudgement, before: Iterable[HaRule]) -> Iter
             yield Contradiction(item.rule, resource=sid, why=why, remedy=found.remedy)
 
 
-def _compare_rules_with_replicas(
-    holders: Mapping[str, tuple[str, ...]], resources: list[HaResource], rules: list[HaRule]
-) -> HaJudgement:
-    """Sort HA resources into those with a fitting rule, a needed rule or a contradicting one."""
-    disabled = {rule.id for rule in rules if rule.disabled}
-    by_id = {rule.id: rule for rule in rules if rule.type == "node-affinity" and not rule.disabled}
-    of_sid = {sid: rule for rule in by_id.values() for sid in rule.sids}
-    found = HaJudgement()
-    lacking: dict[tuple[str, ...], list[str]] = {}
-    for sid in sorted({item.sid for item in resources if item.state != "ignored"} & holders.keys()):
-        nodes, rule = holders[sid], of_sid.get(sid)
-        if rule is None:
-            lacking.setdefault(nodes, []).append(sid)
-        elif rule.active and rule.positive and rule.strict and rule.nodes.keys() <= set(nodes):
-            found.fine.append(sid)
-        elif rule.is_for_replicas:
-            lacking.setdefault(nodes, []).append(sid)
-            found.rest[rule.id] = [item for item in found.rest.get(rule.id, rule.sids) if item != sid]
-        else:
-            found.contradictions.append(_contradiction(sid, rule, nodes))
-    for nodes, sids in sorted(lacking.items()):
-        name = _name_for(nodes, by_id, found.rest)
-        if name in disabled:
-            # It is created again.
-            found.rest[name] = []
-        present = by_id.get(name)
-        kept = found.rest.get(name, present.sids) if present is not None else ()
-        exists = present is not None and found.rest.get(name) != []
-        found.proposals.append(
-            RuleProposal(name, nodes=list(nodes), resources=sorted({*kept, *sids}), added=sids, exists=exists)
-        )
-    return found
-
-
-def _name_for(nodes: tuple[str, ...], by_id: Mapping[str, HaRule], rest: Mapping[str, list[str]]) -> str:
-    """Return the name of the rule for these nodes. A rule that has got other nodes keeps its guests, and its name."""
-    emptied = {id for id, sids in rest.items() if not sids}
-    taken = {id for id, rule in by_id.items() if id not in emptied and rule.nodes.keys() != set(nodes)}
-    return free_rule_name(replica_rule_name(nodes), lambda id: id not in taken)
-
-
-def free_rule_name(usual: str, is_free: Callable[[str], bool]) -> str:
-    """Return the usual name of a rule if that is free, or else the first free one with a number."""
-    numbered = (f"{usual}_{number}" for number in itertools.count(2))
-    return next(filter(is_free, itertools.chain([usual], numbered)))
-
-
-def replica_rule_name(nodes: Iterable[str]) -> str:
-    """Return the name of the rule that guests on these nodes share."""
-    name = FOR_REPLICAS + "-".join(sorted(nodes))
-    return name if len(name) <= LONGEST else FOR_REPLICAS + hashlib.sha256(name.encode()).hexdigest()[:16]
-
-
-def _contradiction(sid: str, rule: HaRule, nodes: tuple[str, ...]) -> Contradiction:
+def _contradiction(sid: str, rule: HaRule, nodes: Collection[str]) -> Contradiction:
     """Explain how a user's own HA rule lets a resource start on a node without a copy."""
     why = f"HA rule {rule.id} does not keep {sid} from nodes without a copy"
     if rule.strict and rule.positive:

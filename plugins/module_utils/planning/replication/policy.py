@@ -10,7 +10,7 @@ from dataclasses import dataclass, field, replace
 from ...common.grouped import group_by_key
 from ...model.cluster.resources import Guest, Node
 from ...model.replication.jobs import ReplicationJob
-from ...model.replication.schedule import DEFAULT, parse_schedule
+from ...model.replication.schedule import parse_schedule
 from .replica_set import GuestPlan, Settings, effective_jobs, plan_guest_jobs
 from .schedule_spread import Key, WantedJob, spread_schedules
 
@@ -150,7 +150,7 @@ def _spread_schedules(
             key, present = (job.guest, job.target), item.before.get(job.id)
             job_settings = settings.get(key, Settings(enabled=None))
             # Without a schedule in the rule, existing jobs keep theirs.
-            schedule = job_settings.schedule or (None if present else DEFAULT)
+            schedule = job_settings.schedule or (None if present else job.schedule)
             if rules[job.guest].spread and schedule is not None:
                 wanted[job.id] = WantedJob(
                     key, node=item.guest.node, schedule=schedule, present=present.schedule if present else None

@@ -1,0 +1,39 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What a layout that stops halfway still does for the guest's failover, and what it says is missing."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from ...checks.failover import nodes_with_disks
+from ...model.ha.ha_config import our_rules
+from ...model.moves.state_after import state_of_guest
+from ...model.verdicts.replica import replicated_disks
+from ...planning.layout.steps import LayoutStep, Operation
+from ...planning.layout.wish import Wish
+from .read import LayoutPlan
+
+
+def wish_for_now(start: LayoutPlan, now: LayoutPlan, wish: Wish) -> Wish | None:
+    """Return the wish that replicates the disks that have moved, where they are; None if there are none."""
+    replicas = start.layout.replicas - {now.guest.node}
+    if not replicas or not start.layout.names_replicas or not replicated_disks(now.state, now.guest.vmid):
+        return None
+    return replace(wish, node=now.guest.node, storage=None, replicas=(*replicas, *now.replicas))
+
+
+def step_back_to_rule(start: LayoutPlan, now: LayoutPlan) -> list[LayoutStep]:
+    """Return the step that gives a guest its earlier rule again, if all its disks are still on shared storage."""
+    before, after = (our_rules(plan.state.ha_rules).get(start.guest.sid) for plan in (start, now))
+    storages = (now.state.storage(disk.storage) for disk in now.config.disks if disk.attached and disk.storage)
+    if before == after or not all(storage is not None and storage.shared for storage in storages):
+        return []
+    return [LayoutStep(Operation.SET_RULE, tuple(sorted({*before.nodes, now.guest.node})) if before else ())]
+
+
+def has_failover(plan: LayoutPlan) -> bool:
+    """Return whether HA has another node with all disks of the guest."""
+    state = state_of_guest(plan.state, plan.guest, plan.config, plan.state.replication_jobs)
+    replicas = [node for node, replica in plan.replicas.items() if replica.presumed and not replica.job.removing]
+    return plan.guest.managed and bool(nodes_with_disks(state, replicas))

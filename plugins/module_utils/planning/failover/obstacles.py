@@ -1,0 +1,59 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What a node lacks for good to start a guest: a network, a script, a mapped device or a storage."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from functools import cached_property
+
+from ...checks import devices, network, node_dependencies
+from ...checks.judge import judge_start
+from ...model.moves.move import Mode
+from ...model.state import ClusterState, StartObstacle
+from ..placement.moves import MoveBuilder
+from ..placement.options import Options
+
+_LASTING = frozenset(
+    kind.id
+    for kind in (
+        network.BRIDGE,
+        network.REFUSED,
+        devices.MAPPING,
+        node_dependencies.HOOKSCRIPT,
+        node_dependencies.SNIPPET,
+    )
+)
+"""Maintenance mode, a lack of memory, an unplugged device and an inserted ISO pass, and must not change a rule."""
+
+
+class StartObstacles:
+    """Answers for a guest and a node. What is unknown is no obstacle.
+
+    :param read: returns a snapshot with the guests and all nodes. It is called once, for the first question.
+    """
+
+    def __init__(self, read: Callable[[], ClusterState]) -> None:
+        self._read = read
+
+    @cached_property
+    def _state(self) -> ClusterState:
+        return self._read().at_next_start()
+
+    @cached_property
+    def _moves(self) -> MoveBuilder:
+        return MoveBuilder(self._state, Options(), {})
+
+    def __call__(self, vmid: int, name: str) -> tuple[StartObstacle, ...]:
+        state = self._state
+        guest, config, node = state.guest(vmid), state.config(vmid), state.node(name)
+        if guest is None or config is None or node is None or guest.node == name:
+            return ()
+        move = self._moves.move(replace(guest, status="stopped"), node, Mode.RESTART)
+        found = (item for item in judge_start(replace(move, ha=None)) if item.id in _LASTING)
+        obstacles = [StartObstacle(item.message) for item in found if not item.evidence.get("unsure")]
+        for storage in sorted({disk.storage for disk in config.disks if disk.attached and disk.storage}):
+            if (defined := state.storage(storage)) is not None and not defined.on(name):
+                obstacles.append(StartObstacle(f"{name} does not have the storage {storage}", storage))
+        return tuple(obstacles)

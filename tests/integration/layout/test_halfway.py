@@ -1,0 +1,106 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A guest that leaves shared storage: what it has if the task stops, and which ordinary guests may go."""
+
+from unittest import mock
+
+import pytest
+
+from tests.helpers.by_token import failing, fails, succeeds, task
+from tests.helpers.client import Lab
+from tests.helpers.inprocess import Killed
+from tests.helpers.recovery_case import bring_back, job_states, kill, running
+from tests.helpers.wire import scratch
+
+pytestmark = pytest.mark.plain_cluster("disks")
+
+VM = {"node": "pve1", "memory": "1G", "disk": "nfs:1G", "ha": True}
+WISH = {"guest": "100", "storage": "tank", "replicas": ["pve2"]}
+BROKEN = {"task": "qmmove", "effect": {"fail": "mirroring error"}}
+
+
+@pytest.fixture(autouse=True)
+def _own_folder():
+    with scratch():
+        yield
+
+
+def cluster(guests, **tank):
+    storages = {
+        "tank": {"type": "zfspool", "pool": "tank", "sparse": True, "size": "80G"} | tank,
+        "thin": {"type": "lvmthin", "vgname": "pve", "thinpool": "data", "content": "images", "size": "100G"},
+        "nfs": {"type": "nfs", "server": "10.0.0.5", "export": "/pve", "content": "images", "size": "8T"},
+    }
+    usual = {"nodes": ["pve1", "pve2", "pve3"], "ha": {"settled": True}}
+    lab = Lab.from_dict(usual | {"storages": storages, "guests": guests})
+    lab.advance(90)
+    return lab
+
+
+def test_a_failed_move_leaves_no_rule_behind():
+    lab = cluster({100: VM})
+    with failing(lab, BROKEN):
+        assert "recover" not in fails(lab, "guest_layout", **WISH)
+    assert not lab.get("/cluster/ha/rules")
+
+
+def test_what_has_moved_is_replicated_when_the_shutdown_fails():
+    lab = cluster({100: VM | {"ostype": "win11", "tpm": "nfs", "shutdown": "400s"}})
+    assert "recover" not in fails(lab, "guest_layout", **WISH, allow_stop=True)
+    assert running(kill(lab, seconds=600)) == [(100, "pve2")]
+
+
+def test_a_failure_names_the_lost_failover():
+    lab = cluster({100: VM})
+    with failing(lab, {"task": "replicate", "vmid": 100, "phase": "disks", "effect": {"fail": "out of space"}}):
+        assert "HA cannot recover 100" in fails(lab, "guest_layout", **WISH)
+
+
+def test_a_guest_waits_for_its_node_if_that_and_the_controller_die_after_the_move():
+    lab = cluster({100: VM})
+    request = lab.request
+
+    def dying(method, path, *given, **named):
+        answer = request(method, path, *given, **named)
+        if path.endswith("move_disk"):
+            raise Killed
+        return answer
+
+    with mock.patch.object(lab, "request", dying), pytest.raises(Killed):
+        task(lab, "guest_layout", **WISH)
+    lab.advance(300)
+    bring_back(kill(lab, seconds=600), seconds=600)
+    assert running(lab) == [(100, "pve1")]
+
+
+def test_a_task_counts_the_replicas_that_another_has_claimed():
+    disk = {"storage": "nfs", "size": "10G", "used": "10G"}
+    lab = cluster(
+        {100: VM | {"disk": disk}, 101: VM | {"node": "pve3", "disk": disk}}, per_node={"pve2": {"size": "17G"}}
+    )
+    request, refusals = lab.request, []
+
+    def with_second_task(method, path, *given, **named):
+        if path.endswith("/100/move_disk"):
+            refusals.append(fails(lab, "guest_layout", **WISH | {"guest": "101"}))
+        return request(method, path, *given, **named)
+
+    with mock.patch.object(lab, "request", with_second_task):
+        succeeds(lab, "guest_layout", **WISH)
+    assert "replica-space" in refusals[0] and job_states(lab) == {"100-0": ("pve2", "enabled")}
+    assert lab.get("/nodes/pve3/qemu/101/config")["scsi0"].startswith("nfs:")
+
+
+@pytest.mark.parametrize(
+    "guest",
+    [
+        {"ha": False, "disk": "thin:1G", "cloudinit": "thin"},
+        {"disk": "nfs:40G"},
+        {"disks": {"scsi0": "nfs:1G", "unused0": "tank:1G"}, "disk": None},
+    ],
+    ids=["cloud-init", "half-of-the-pool", "unused-disk"],
+)
+def test_an_ordinary_guest_gets_its_layout(guest):
+    lab = cluster({100: {key: value for key, value in (VM | guest).items() if value is not None}})
+    succeeds(lab, "guest_layout", guest="100", node="pve2", storage="tank", replicas=["pve1"], allow_stop=True)
+    assert running(lab) == [(100, "pve2")] and job_states(lab) == {"100-0": ("pve1", "enabled")}

@@ -1,0 +1,192 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Our HA rule names the nodes on which a guest can start, whichever task writes it."""
+
+from unittest import mock
+
+import pytest
+
+from tests.helpers import drift_case
+from tests.helpers.by_token import failing, fails, succeeds, task
+from tests.helpers.client import Lab
+from tests.helpers.recovery_case import job_states
+from tests.helpers.wire import scratch
+
+pytestmark = pytest.mark.plain_cluster("disks")
+
+RULES = "/cluster/ha/rules"
+VM = {"node": "pve1", "memory": "1G", "disk": "tank:1G", "ha": True}
+THREE = ["pve1", "pve2", "pve3"]
+WAYS = pytest.mark.parametrize("way", ["guest_layout", "replication_policy", "apply"])
+LAN = {"zones": {"inside": {"type": "vlan", "bridge": "vmbr0", "nodes": ["pve1", "pve3"]}}}
+LAN["vnets"] = {"lan": {"zone": "inside", "tag": 20}}
+
+
+@pytest.fixture(autouse=True)
+def _own_folder():
+    with scratch():
+        yield
+
+
+def cluster(guests, rules=None, **more):
+    storages = {"tank": {"type": "zfspool", "pool": "tank", "sparse": True, "size": "500G"}}
+    ha = {"settled": True, "rules": rules or {}}
+    lab = Lab.from_dict({"nodes": [*THREE, "pve4"], "storages": storages, "guests": guests, "ha": ha} | more)
+    lab.advance(90)
+    return lab
+
+
+def ours(*vmids, nodes=("pve1", "pve2")):
+    return {"type": "node-affinity", "resources": [f"vm:{vmid}" for vmid in vmids], "nodes": [*nodes], "strict": True}
+
+
+def ask(lab, way, nodes, vmid=100, nights=2, **options):
+    """Ask for these nodes with a guest's data on so many nights, and return the last result."""
+    for _night in range(nights):
+        if way == "guest_layout":
+            result = task(lab, way, guest=str(vmid), node=nodes[0], replicas=nodes, **options)
+        elif way == "apply":
+            wanted = {"replication_rules": [{"guests": [vmid], "replicas": nodes}], "replication_ha": "create"}
+            result = drift_case.run(lab, way, wanted=wanted, allow=drift_case.EVERYTHING, **options)
+        else:
+            result = task(lab, way, rules=[{"guests": {"vmids": [vmid]}, "replicas": nodes}], ha="create", **options)
+        lab.advance(180)
+    return result
+
+
+def rule_of(lab, vmid=100):
+    (rule,) = [rule for rule in lab.get(RULES) if f"vm:{vmid}" in rule["resources"].split(",")]
+    return rule
+
+
+def nodes_of(lab, vmid=100):
+    return sorted(rule_of(lab, vmid)["nodes"].split(","))
+
+
+@WAYS
+def test_one_run_gives_a_guest_its_failover_and_no_rule_names_an_empty_node(way):
+    lab, request, early = cluster({100: VM}), Lab.request, []
+
+    def watching(self, method, path, params=None, **more):
+        if method != "GET" and path.startswith(RULES) and "pve2" in (params or {}).get("nodes", ""):
+            early.append(not any(job["last_sync"] for job in lab.get("/nodes/pve1/replication")))
+        return request(self, method, path, params, **more)
+
+    with mock.patch.object(Lab, "request", watching):
+        result = ask(lab, way, ["pve1", "pve2"], nights=1)
+    assert not result.get("failed") and nodes_of(lab) == ["pve1", "pve2"] and early == [False]
+
+
+@WAYS
+@pytest.mark.parametrize("first", ["guest_layout", "replication_policy"])
+def test_a_rule_grows_by_a_third_replica_and_stays_if_somebody_narrows_it(first, way):
+    lab = cluster({100: VM})
+    ask(lab, first, ["pve1", "pve2"], nights=1)
+    ask(lab, way, THREE)
+    assert nodes_of(lab) == THREE
+    lab.put(f"{RULES}/{rule_of(lab)['rule']}", {"type": "node-affinity", "nodes": "pve1,pve3"})
+    result = ask(lab, way, THREE, nights=1)
+    assert not result.get("failed") and not result["changed"] and nodes_of(lab) == ["pve1", "pve3"]
+
+
+@WAYS
+def test_a_replica_on_a_node_without_the_network_does_not_count(way):
+    lab = cluster({100: VM | {"net": "lan"}}, **LAN)
+    result = ask(lab, way, THREE)
+    assert not result.get("failed") and "leaves out its replica on pve2" in result["warnings"][0]
+    assert nodes_of(lab) == ["pve1", "pve3"] and len(job_states(lab)) == 2
+    result = ask(lab, way, ["pve1", "pve2"])
+    assert result["failed"] and "ha-failover-lost" in str(result)
+    assert nodes_of(lab) == ["pve1", "pve3"] and len(job_states(lab)) == 2
+
+
+@WAYS
+def test_priorities_stay_when_a_rule_grows(way):
+    rule = ours(100, 101, nodes=("pve1:2", "pve2:1"))
+    replicated = VM | {"replicate": ["pve2"]}
+    lab = cluster({100: replicated, 101: replicated}, {"replicas-pve1-pve2": rule})
+    ask(lab, way, THREE)
+    assert nodes_of(lab) == ["pve1:2", "pve2:1", "pve3:1"] and nodes_of(lab, 101) == ["pve1:2", "pve2:1"]
+
+
+@pytest.mark.parametrize("way", ["replication_policy", "apply"])
+@pytest.mark.parametrize(("nodes", "joins"), [(["pve1", "pve2"], True), (["pve2", "pve1"], False)])
+def test_a_guest_only_joins_priorities_that_leave_it_where_it_is(way, nodes, joins):
+    guests = {100: VM | {"replicate": ["pve2"]}, 101: VM | {"node": nodes[0]}}
+    lab = cluster(guests, {"replicas-pve1-pve2": ours(100, nodes=("pve1:2", "pve2:1"))})
+    assert not ask(lab, way, nodes, 101).get("failed")
+    assert nodes_of(lab) == ["pve1:2", "pve2:1"] and (rule_of(lab) == rule_of(lab, 101)) == joins
+    assert lab.cluster.guest(101).node == nodes[0]
+
+
+@WAYS
+@pytest.mark.parametrize("members", [(100,), (100, 101)])
+def test_a_failed_write_leaves_the_guest_its_rule(way, members):
+    guests = {vmid: VM | {"replicate": ["pve2", "pve3"]} for vmid in members}
+    lab = cluster(guests, {"replicas-pve1-pve2": ours(*members)})
+    busy = {"status": 500, "reason": "create ha rule failed: cfs-lock 'domain-ha' error: got lock request timeout"}
+    with failing(lab, {"match": {"method": "POST", "path": "ha/rules"}, "effect": busy, "count": 1}):
+        ask(lab, way, THREE, nights=1)
+    assert rule_of(lab)["strict"] and set(nodes_of(lab)) <= set(THREE)
+
+
+@WAYS
+def test_a_guest_that_somebody_adds_meanwhile_keeps_its_rule(way):
+    guests = {vmid: VM | {"replicate": ["pve2", "pve3"]} for vmid in (100, 101, 102)}
+    lab, request, added = cluster(guests, {"replicas-pve1-pve2": ours(100, 101)}), Lab.request, []
+
+    def racing(self, method, path, params=None, **more):
+        if method == "PUT" and path.startswith(RULES) and not added:
+            added.append(path)
+            lab.put(path, {"type": "node-affinity", "resources": "vm:100,vm:101,vm:102"})
+        return request(self, method, path, params, **more)
+
+    with mock.patch.object(Lab, "request", racing):
+        assert not ask(lab, way, THREE, nights=1).get("failed")
+    assert added and nodes_of(lab) == THREE and rule_of(lab, 101)["resources"] == "vm:101,vm:102"
+
+
+@pytest.mark.parametrize(("state", "words"), [("stopped", "may choose pve2"), ("started", "")])
+def test_a_stopped_rival_holds_no_node(state, words):
+    guests = {100: VM | {"replicate": ["pve2", "pve3", "pve4"]}, 101: VM | {"node": "pve2", "ha": {"state": state}}}
+    apart = {"type": "resource-affinity", "resources": ["vm:100", "vm:101"], "affinity": "negative"}
+    lab = cluster(guests, {"apart": apart})
+    result = task(lab, "replication_job", guest="100", replicas=["pve1", "pve3", "pve4"])
+    assert bool(result.get("failed")) == bool(words) and words in result.get("msg", "")
+
+
+def test_a_refusal_for_a_running_rival_names_it():
+    guests = {100: VM | {"replicate": ["pve3"]}, 101: VM | {"node": "pve2"}}
+    apart = {"type": "resource-affinity", "resources": ["vm:100", "vm:101"], "affinity": "negative"}
+    lab = cluster(guests, {"apart": apart, "replicas-vm-100": ours(100, nodes=("pve1", "pve3"))})
+    assert "apart from vm:101" in fails(lab, "guest_layout", guest="100", replicas=["pve2"])
+
+
+def test_apply_expects_its_own_migration():
+    lab = cluster({100: VM})
+    ask(lab, "apply", ["pve1", "pve2"], nights=1)
+    wanted = {
+        "replication_rules": [{"guests": [100], "replicas": ["pve3", "pve4"]}],
+        "replication_ha": "create",
+        "pve_placement": [{"name": "db", "guests": [100], "nodes": ["pve3"]}],
+    }
+    assert not drift_case.run(lab, "apply", wanted=wanted, allow=drift_case.EVERYTHING).get("failed")
+    assert nodes_of(lab) == ["pve3", "pve4"] and [*job_states(lab).values()] == [("pve4", "enabled")]
+
+
+@WAYS
+def test_a_replica_inherits_the_schedule_and_rate_of_the_one_that_it_replaces(way):
+    jobs = {"pve2": {"schedule": "hourly"}, "pve3": {"schedule": "*/2", "rate": 50}}
+    lab = cluster({100: VM | {"ha": False, "replicate": jobs}})
+    ask(lab, way, ["pve1", "pve2", "pve4"])
+    (new,) = [job for job in lab.get("/cluster/replication") if job["target"] == "pve4"]
+    assert new["schedule"].endswith("/2") and float(new["rate"]) == 50
+
+
+def test_a_policy_that_cannot_wait_for_the_first_copy_says_so():
+    lab = cluster({100: VM | {"disk": {"storage": "tank", "size": "100G", "used": "100G"}}})
+    rules = [{"replicas": ["pve1", "pve2"], "rate": 100}]
+    assert "HA cannot recover 100" in fails(lab, "replication_policy", rules=rules, ha="create", timeout="2m")
+    assert nodes_of(lab) == ["pve1"]
+    succeeds(lab, "replication_policy", rules=rules, ha="create")
+    assert nodes_of(lab) == ["pve1", "pve2"]
