@@ -10,8 +10,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from ..common.propstring import natural_sort_key
+from ..model.verdicts.empty_jobs import has_no_volume_to_send
 from .finding import Finding, Kind, Severity
-from .replication import has_nothing_to_replicate
 from .scope import Scope
 
 NO_BACKUP = Kind(
@@ -28,7 +28,7 @@ def replicated_without_backup(scope: Scope) -> Iterator[Finding]:
         return
     for guest in scope.guests():
         targets = sorted(state.replicas_of(guest), key=natural_sort_key)
-        if not targets or has_nothing_to_replicate(state, guest.vmid):
+        if not targets or has_no_volume_to_send(state, guest.vmid):
             continue
         if not any(job.covers(guest.vmid, guest.node, guest.pool) for job in state.backup_jobs):
             yield NO_BACKUP.found(

@@ -87,7 +87,7 @@ def check_replica_overwritten(
 
 def _newer_data_finding(guest: Guest, replica: Replica, offline: Collection[str], fate: str, keep: str) -> Finding:
     job = replica.job
-    why = f"job {job.id} is disabled, and has never run from {job.source}" if job.seen else "it has unsent writes"
+    why = f"job {job.id} has never run from {job.source}" if job.seen else "it has unsent writes"
     return NEWER_DATA.found(
         f"{guest.label} may have failed over from {replica.node} ({why}), and its last writes there would be {fate}",
         keep_writes_remedy(replica.node) if replica.node in offline else keep,

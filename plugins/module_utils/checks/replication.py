@@ -21,6 +21,7 @@ from ..model.replication.schedule import longest_gap
 from ..model.state import ClusterState
 from ..model.storage.disk import Disk, DiskKind
 from ..model.storage.storage_types import ZFS
+from ..model.verdicts.empty_jobs import has_no_volume_to_send
 from ..model.verdicts.replica import Evidence, Replica, has_failed_over, judge_replica
 from .finding import Finding, Kind, Severity
 from .replica_loss import check_failed_over, check_replica_overwritten
@@ -80,36 +81,26 @@ def check_target_replica(move: MoveFacts) -> Iterator[Finding]:
     if not move.replication or to_target:
         return
     jobs = [job for job in move.replication if job.removing is None]
-    if not jobs or not has_nothing_to_replicate(move.state, move.guest.vmid):
+    if not jobs or not has_no_volume_to_send(move.state, move.guest.vmid):
         yield _no_replica_finding(move)
     elif move.live:
         message = _empty_jobs_finding(move.guest, jobs).message + (_FORCED if move.as_partner else "")
         yield MISSING.found(message, EMPTY.remedy, guest=move.guest.vmid, node=move.target.name, replicas=[])
 
 
-def has_nothing_to_replicate(state: ClusterState, vmid: int) -> bool:
-    """Return whether all volumes of a guest are known to be on shared storage, so that a job makes no replica."""
-    config = state.config(vmid)
-    if config is None or any(unreplicable_disks(state, config)):
-        return False
-    volumes = (disk for disk in config.all_disks if disk.storage and disk.kind is not DiskKind.CDROM)
-    storages = [state.storage(str(disk.storage)) for disk in volumes]
-    return bool(storages) and all(storage is not None and storage.shared for storage in storages)
-
-
 def check_empty_jobs(state: ClusterState, guest: Guest) -> list[Finding]:
     """Report jobs that have outlived the guest's last disk on ZFS. One that a recovery holds protects old data."""
     jobs = [job for job in state.jobs_of(guest.vmid) if job.removing is None]
-    if not jobs or any(map(holding_recovery_node, jobs)) or not has_nothing_to_replicate(state, guest.vmid):
+    if not jobs or any(map(holding_recovery_node, jobs)) or not has_no_volume_to_send(state, guest.vmid):
         return []
     return [_empty_jobs_finding(guest, jobs)]
 
 
 def _empty_jobs_finding(guest: Guest, jobs: Sequence[ReplicationJob]) -> Finding:
     ids = [job.id for job in jobs]
-    message = f"{guest.label} is on shared storage, so replication job {join_with_and(ids)} has nothing to copy"
+    message = f"{guest.label} has no disk to replicate, so each run of job {join_with_and(ids)} fails"
     if guest.type == "qemu":
-        message += f", but Proxmox VE only lets it migrate live to {join_with_and([job.target for job in jobs])}"
+        message += ", and Proxmox VE lets it migrate live to no node"
     return EMPTY.found(message, guest=guest.vmid, jobs=ids)
 
 

@@ -44,8 +44,8 @@ def actions(result):
 def test_an_ha_guest_leaves_ceph_changes_its_replica_and_goes_back():
     lab = cluster(ON_CEPH)
     plan = succeeds(lab, "guest_layout", check=True, **TO_ZFS, **TOKEN)
-    assert actions(plan) == ["migrate", "set_rule", "move_disks", "replicate"]
-    assert [bool(step["no_failover_s"]) for step in plan["steps"]] == [False, False, False, True]
+    assert actions(plan) == ["migrate", "set_rule", "move_disks", "replicate", "set_rule"]
+    assert [bool(step["no_failover_s"]) for step in plan["steps"]] == [False, False, True, True, False]
     result = succeeds(lab, "guest_layout", **TO_ZFS, **TOKEN)
     assert (result["steps"], result["diff"]) == (plan["steps"], plan["diff"])
     assert not result["warnings"] and rule_nodes(lab) == {"pve2": 0, "pve3": 0}

@@ -17,6 +17,7 @@ from tests.helpers.wire import scratch
 
 OWN_NETWORK = {"datacenter": {"replication": "network=10.0.0.0/24"}}
 MOVED = {"guest": "100", "replicas": ["pve1", "pve3"]}
+ADDED = {"guest": "100", "replicas": ["pve1", "pve2", "pve3"]}
 CONSENT = {"accept": ["ha-failover-lost"]}
 
 
@@ -59,11 +60,10 @@ def test_a_replica_that_ha_does_not_need_goes_without_a_warning():
     )
 
 
-def test_the_warning_names_the_settings_that_keep_a_moved_replica_as_it_was():
+def test_a_moved_replica_keeps_the_settings_that_the_task_does_not_name():
     lab = stage(allowed=("pve1", "pve3"), schedule="*/2", rate=50)
-    (warning,) = succeeds(lab, "replication_job", check=True, **MOVED)["warnings"]
-    assert "schedule='*/2' and rate=50" in warning
-    assert succeeds(lab, "replication_job", schedule="*/2", rate="50", **MOVED)["warnings"] == []
+    assert succeeds(lab, "replication_job", rate="80", **MOVED)["warnings"] == []
+    assert [(job["schedule"], float(job["rate"])) for job in lab.get("/cluster/replication")] == [("*/2", 80)]
 
 
 @pytest.mark.parametrize("check", [False, True])
@@ -82,13 +82,13 @@ def test_each_job_has_a_line_before_the_first_write(check):
 
 @pytest.mark.parametrize(
     ("module", "options"),
-    [("replication_job", MOVED), ("replication_policy", {"rules": [{"replicas": ["pve1", "pve3"]}]})],
+    [("replication_job", ADDED), ("replication_policy", {"rules": [{"replicas": ADDED["replicas"]}]})],
 )
 def test_a_warning_is_left_to_ansible_which_prints_those_of_the_result(module, options):
     with mock.patch.object(SILENT, "say") as say:
-        result = succeeds(stage(allowed=("pve1", "pve3"), rate=50), module, **options)
+        result = succeeds(stage(), module, **options)
     (warning,) = result["warnings"]
-    assert "rate" in warning and warning not in str(say.call_args_list)
+    assert "replica-unused" in warning and warning not in str(say.call_args_list)
 
 
 def test_a_failure_keeps_the_warnings_of_a_misspelt_node_and_of_a_removal_that_waits():
@@ -105,9 +105,9 @@ def test_a_failure_keeps_the_warnings_of_a_misspelt_node_and_of_a_removal_that_w
 
 def test_a_task_that_ends_early_keeps_its_warnings_and_speaks_of_replication():
     with mock.patch.object(SILENT, "show") as show:
-        result = task(stage(schedule="*/2"), "replication_job", rate="1", timeout="100", **MOVED, **CONSENT)
+        result = task(stage(), "replication_job", rate="1", timeout="100", wait_for_sync=True, **ADDED)
     assert result["failure"]["kind"] == "timeout"
-    assert "schedule='*/2'" in result["warnings"][0]
+    assert "replica-unused" in result["warnings"][0]
     assert sentence(list(show.call_args.args[0])).startswith("1 replication continues")
 
 

@@ -15,7 +15,6 @@ from ansible_collections.pve.mobility.plugins.module_utils.checks.replication im
     check_replica_complete,
     check_target_replica,
     describe_stale_volumes,
-    has_nothing_to_replicate,
     unreplicable_disk_remedy,
     unreplicable_disks,
 )
@@ -37,6 +36,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.thresho
 from ansible_collections.pve.mobility.plugins.module_utils.model.moves.move import Mode
 from ansible_collections.pve.mobility.plugins.module_utils.model.storage.disk import parse_vm_disk
 from ansible_collections.pve.mobility.plugins.module_utils.model.storage.storages import Storage
+from ansible_collections.pve.mobility.plugins.module_utils.model.verdicts.empty_jobs import has_no_volume_to_send
 from ansible_collections.pve.mobility.plugins.module_utils.model.verdicts.replica import (
     Evidence,
     Replica,
@@ -94,7 +94,7 @@ def test_the_last_copy_in_reach_is_not_removed(loss, summary):
     ],
 )
 def test_a_job_is_only_empty_if_each_volume_is_known_to_be_shared(known, is_empty):
-    assert has_nothing_to_replicate(known, 104) is is_empty
+    assert has_no_volume_to_send(known, 104) is is_empty
 
 
 REMOVED = job("pve3", removing="full")

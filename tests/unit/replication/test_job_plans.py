@@ -40,7 +40,7 @@ def copy(item, **more):
 
 
 @pytest.mark.parametrize(
-    "settings, after", [({}, "*/15, no limit, no freeze"), ({"skip_freeze": False}, "*/15, no limit")]
+    "settings, after", [({}, "*/15, 50 MB/s, no freeze"), ({"skip_freeze": False}, "*/15, 50 MB/s")]
 )
 def test_a_new_job_skips_the_freeze_if_any_other_does(settings, after):
     found = plan(124, job(), job("pve3", skip_freeze=True, last_sync=0), settings=settings)

@@ -25,6 +25,7 @@ from ...work.record import Records
 from ..datacenter.network_info import node_networks
 from ..datacenter.newest_node import newest_host
 from ..guest.debts import review_all
+from ..replication.paused import as_unpaused
 from ..replication.read import read_verdicts
 from ..rights import hidden_guests_path
 from ..snapshot.collect import SnapshotParts, collect_snapshot
@@ -50,6 +51,7 @@ def read_found_cluster(
     state = collect_snapshot(session, SnapshotParts(_PARTS | more))
     if state.quorate is False:
         raise NoQuorum(f"{session.host} has no quorum, so what it knows may be out of date. Bring the nodes back.")
+    state = replace(state, replication_jobs=as_unpaused(session, state.replication_jobs))
     hidden = {}
     for area, parts in _NEEDS.items():
         if why := why_unknown(state, *parts):

@@ -22,8 +22,10 @@ from ...checks.finding import Finding, Severity
 from ...checks.ha_rules import RuleChange
 from ...checks.layout import check_only_own_node, check_rule_fits_replicas, looks_like_failover
 from ...checks.replica_loss import check_failed_over
-from ...checks.replication_jobs import NO_SPACE, check_first_copy, check_old_volumes, first_copy_needs, pool_of
+from ...checks.replication import EMPTY
+from ...checks.replication_jobs import NO_SPACE, check_first_copy, first_copy_needs, pool_of
 from ...checks.scope import Scope
+from ...checks.skipped_disks import SKIPPED, check_no_disk_left_out
 from ...common.ignoring import ignoring
 from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import GuestConfig
@@ -37,12 +39,11 @@ from ...model.moves.state_after import (
     with_space_taken,
 )
 from ...model.moves.volume_transfer import Route
-from ...model.replication.jobs import ReplicationJob
 from ...model.state import ClusterState
 from ...model.storage.disk import DiskKind
 from ...model.storage.storage_types import ZFS
 from ...model.storage.storages import SeenVolume
-from ...model.verdicts.replica import Evidence, Replica, replicated_disks
+from ...model.verdicts.replica import replicated_disks
 from ...planning.layout.outlook import JudgedStep, cost_of_copies, describe_settings
 from ...planning.layout.steps import LayoutStep, Operation
 from ...planning.layout.wish import is_of_user, users_replicas
@@ -79,6 +80,8 @@ _ABOUT_PROTECTION = frozenset(
         ha_recovery.LOCAL_DISK,
         ha_recovery.NO_REPLICA,
         ha_recovery.STORAGE_MISSING,
+        EMPTY,
+        SKIPPED,
     )
 )
 """What a step that may go ahead says of these only holds until the next one. The end says what lasts."""
@@ -213,8 +216,9 @@ class Rehearsal:
         lost = list(check_failover_kept(start, end, migrates=actions == {Operation.MIGRATE}))
         if not lost and self.plan.layout.names_replicas:
             lost = list(check_rule_fits_replicas(end))
-        self._refuse(lost)
-        self.findings += lost
+        left_out = list(check_no_disk_left_out(start, end))
+        self._refuse(lost + left_out)
+        self.findings += lost + left_out
         if not lost:
             before, after = (ha_recovery.check_ha_recovery(Scope(state)) for state in (start, end))
             self.findings += new_findings(before, after)
@@ -222,7 +226,8 @@ class Rehearsal:
     # ------------------------------------------------ the steps
 
     def _move_disks(self, step: LayoutStep, has_failover: bool) -> JudgedStep:
-        request = replace(self.request.for_disks(self.guest.vmid, step), foreseen=self.state)
+        later = self.plan.layout.holders if self.plan.layout.replicas else frozenset()
+        request = replace(self.request.for_disks(self.guest.vmid, step), foreseen=self.state, later_replicas=later)
         decision = decide_disks(self.session, request, self.plan.seen)
         work, moves = decision.work, decision.moves
         if work is None:
@@ -232,7 +237,6 @@ class Rehearsal:
         self._refuse_unseen_snapshots(decision.findings)
         self.findings += decision.findings
         self.warnings += decision.warnings
-        self._require_no_old_volumes(step)
 
         after = state_after_disk_moves(self.own_state, moves)
         self.state = self._with_pool_layouts(with_guest(self.state, after), step.storage)
@@ -256,21 +260,6 @@ class Rehearsal:
             if row.storage == name and row.node in holders and row.active and not row.layout:
                 rows[number] = replace(row, layout=read_layout(self.session, *pool_of(storage, row.node)))
         return replace(state, storage_status=tuple(rows))
-
-    def _require_no_old_volumes(self, step: LayoutStep) -> None:
-        """Refuse to move the disks while a node that is to copy them has volumes that may get the same names."""
-        guest, layout = self.plan.guest, self.plan.layout
-        known = {disk.volid for disk in self.plan.config.all_disks}
-        later = layout.holders if layout.replicas else ()
-        for node in sorted({*step.nodes, *later} - {self.guest.node} - self.state.offline):
-            with ignoring(ApiError):
-                listed = {volume.volid for volume in read.volumes(self.session, node, step.storage, guest.vmid)}
-                old = tuple(sorted(volid for volid in listed - known if "-disk-" in volid))
-                job = ReplicationJob("", guest.vmid, source=self.guest.node, target=node)
-                replica = Replica(job=job, evidence=Evidence.VOLUMES, synced_at=0, unverified=old)
-                remedy = "run pve.mobility.audit, which says whether they can go"
-                found = (item.with_other_remedy(remedy) for item in check_old_volumes(guest, replica, ()))
-                self._refuse([replace(item, severity=Severity.BLOCK) for item in found])
 
     def _look_for_moved_cloudinit(self, node: str) -> None:
         """Note an old volume on a node that has the name which the cloud-init drive gets on its new storage."""

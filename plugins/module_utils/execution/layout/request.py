@@ -12,6 +12,8 @@ from ...api.connection import Connection
 from ...api.errors import Invalid
 from ...checks.failover import FAILOVER_LOST
 from ...checks.judge import disk_kinds, move_kinds
+from ...checks.replication import EMPTY
+from ...checks.skipped_disks import SKIPPED
 from ...planning.layout.steps import LayoutStep, Operation
 from ...planning.layout.wish import FOR_MIGRATION, FOR_MIGRATION_WITH_RULE, Layout, Wish
 from ...planning.placement.policy import Policy
@@ -36,8 +38,8 @@ class LayoutRequest:
 
     @property
     def accept_in_steps(self) -> frozenset[str]:
-        """The failover is judged at the end of all steps, and not by each."""
-        return self.accept | {FAILOVER_LOST.id}
+        """What protects the guest is judged at the end of all steps, and not by each."""
+        return self.accept | {FAILOVER_LOST.id, SKIPPED.id, EMPTY.id}
 
     def for_disks(self, vmid: int, step: LayoutStep) -> DiskRequest:
         return build_request(

@@ -30,6 +30,7 @@ from ...work.report import Report, Row
 from ..changes import warnings_of
 from ..executor.migrate import ChosenGuests, migrate
 from ..guest.closing import add_closing_look_to_error, close_run, failed_guest_error
+from ..loans.jobs import give_back_job_loans
 from ..locate import find_guest, read_resources
 from ..move.in_progress import find_move
 from ..move.owed_drops import make_owed_drops
@@ -92,6 +93,7 @@ class _LayoutRun:
         elif plan.guest.status != "running" and self.request.wish.node:
             # An interrupted migration may have left it off or paused.
             self._migrate(plan.guest, LayoutStep(Operation.MIGRATE, (plan.guest.node,)))
+        self._give_back_jobs(plan)
         if starts:
             self._move_disks(plan.guest, LayoutStep(Operation.MOVE_DISKS, storage=str(plan.layout.storage)))
             plan = plan if self.check else self._read_plan()
@@ -120,6 +122,13 @@ class _LayoutRun:
             self._report_on_jobs(plan, rehearsal.steps)
             return self._values(plan, rehearsal.own_state, rehearsal.steps, rehearsal.findings)
         return self._take_all(plan, rehearsal, ran=ran)
+
+    def _give_back_jobs(self, plan: LayoutPlan) -> None:
+        """End what a killed task has borrowed of the guest's jobs. The plan sees them as they are afterwards."""
+        if plan.state.replication_jobs:
+            has_given_back, warnings = give_back_job_loans(self.session, str(plan.guest.vmid), check=self.check)
+            self.changed |= has_given_back
+            self.warnings += warnings
 
     def _read_plan(self) -> LayoutPlan:
         """Read the guest and plan its steps, after a migration that is in progress."""

@@ -8,7 +8,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from ...api.errors import Conflict, MobilityError, Modified, NotImplementedByRelease
+from ...api.errors import ApiError, Conflict, MobilityError, Modified, NotImplementedByRelease
 from ...api.session import Session
 from ...common.grouped import group_by_key
 from ...common.ignoring import ignoring
@@ -131,7 +131,7 @@ class _RuleWriter:
             self.session.post(RULES, {"rule": wanted.id, **values, **_nodes_and_comment(wanted, None)})
             return
         if members <= set(sids):
-            values |= _nodes_and_comment(wanted, present)
+            values |= {**_nodes_and_comment(wanted, present), "delete": "disable" if present.disabled else None}
         elif present.nodes.keys() != wanted.nodes.keys():
             raise _contested(wanted.id)
         self.session.put(f"{RULES}/{wanted.id}", {**values, "digest": digest})
@@ -162,7 +162,7 @@ def _nodes_and_comment(wanted: HaRule, present: HaRule | None) -> dict[str, Any]
 
 
 def _write_groups(session: Session, wanted: HaJudgement, ha: HaSettings) -> None:
-    """Put resources into a restricted group for each proposed rule. Empty groups stay."""
+    """Put resources into a restricted group for each proposed rule. An emptied one stays, unless it had one node."""
     groups = {group.id: group for group in ha.rules}
     for item in wanted.proposals:
         values = {**_nodes_and_comment(item.as_rule(), groups.get(item.rule)), "restricted": True}
@@ -176,3 +176,7 @@ def _write_groups(session: Session, wanted: HaJudgement, ha: HaSettings) -> None
     for name, rest in wanted.rest.items():
         for sid in sorted(set(groups[name].sids) - {*rest, *regrouped}):
             session.put(f"{RESOURCES}/{sid}", {"delete": "group"})
+        if not rest and len(groups[name].nodes) == 1 and wanted.proposals:
+            # It has served until a first copy. Proxmox VE refuses this if a guest has joined since.
+            with ignoring(ApiError):
+                session.delete(f"{GROUPS}/{name}")

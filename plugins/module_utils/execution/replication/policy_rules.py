@@ -77,8 +77,9 @@ class PolicyRules:
     def write(self, plans: Iterable[GuestPlan]) -> None:
         """Give these guests the rules that their copies allow now."""
         if self.creates and (written := write_rules(self.session, self._judge(plans, self._now), self._now)):
-            self.made += written
             self._now = read_ha(self.session)
+            in_use = {rule.id for rule in self._now.rules if rule.sids}
+            self.made = [name for name in dict.fromkeys([*self.made, *written]) if name in in_use]
 
     def compared_with_start(self, plans: Iterable[GuestPlan], foreseen: Collection[int] = ()) -> HaJudgement:
         """Return how the rules before the run differ from those that these guests need.

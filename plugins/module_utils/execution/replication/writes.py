@@ -18,6 +18,7 @@ from ...model.verdicts.pending_undo import why_setting_is_held
 from ...planning.replication.replica_set import GuestPlan, JobChange
 from ...work.record import Records
 from ..volume_gate import FRESH_S, require_replica_snapshots_unneeded, require_replica_unused
+from .paused import refuse_ending_pauses
 
 JOBS = "/cluster/replication"
 TRIES = 5
@@ -99,6 +100,7 @@ def refuse_enabling_held_jobs(session: Session, changes: Iterable[JobChange]) ->
             enabled.add(change.job.id)
     if not enabled:
         return
+    refuse_ending_pauses(session, enabled)
     why = why_setting_is_held(Records(session).all(), HELD, enabled)
     if why:
         raise Conflict(why)

@@ -66,7 +66,7 @@ class Replica:
     :ivar logged_stale: IDs of volumes that the last run has sent and that the guest lacks now, where the target could
         not be asked whether it still has them.
     :ivar newer: IDs of the guest's volumes that may hold data on the target which the guest lacks: what a failed node
-        wrote last. The job does not run now, and its first run would overwrite them.
+        wrote last. The job is disabled or fails, and its first run would overwrite them.
     :ivar irreplaceable: the disks that the guest's own node lacks or cannot read, and that the replica may have.
     :ivar locked_by: encryption roots whose keys the target has not loaded.
     :ivar failure: why the last run failed, or why the next one will if the datasets show that; otherwise None.
@@ -293,7 +293,8 @@ def _join_disk_keys(disks: Sequence[Disk]) -> str:
 def _newer_volumes(state: ClusterState, replica: Replica) -> tuple[str, ...]:
     """Return the volumes that may have more recent data on the target. A recovery guards the jobs that it holds."""
     job, datasets = replica.job, state.replica_evidence.datasets
-    if job.disabled and job.has_never_run_here and not holding_recovery_node(job):
+    is_at_rest = job.disabled or (job.fail_count and job.target not in state.offline)
+    if is_at_rest and job.has_never_run_here and not holding_recovery_node(job):
         suspects = [
             disk for disk in replicated_disks(state, job.guest) if _has_volume(state, job.target, disk) is not False
         ]

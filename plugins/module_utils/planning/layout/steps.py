@@ -173,7 +173,8 @@ class _Order:
             local = {storage.id for storage in self.local}
             self.disks = {key: mapped if storage in local else storage for key, storage in self.disks.items()}
         elif self._migrates_to_a_replica():
-            self._replicate({node} - self.sound - self.resting)
+            # Two runs of one job can drop the last snapshot that a disabled one has in common with its replica.
+            self._replicate((({node} - self.sound) | (self.disabled & self.layout.holders)) - self.resting)
         else:
             self._remove(self.jobs)
         if self.jobs:
