@@ -216,6 +216,9 @@ class Rehearsal:
         lost = list(check_failover_kept(start, end, migrates=actions == {Operation.MIGRATE}))
         if not lost and self.plan.layout.names_replicas:
             lost = list(check_rule_fits_replicas(end))
+            if not _would_survive(start) or any(check_rule_fits_replicas(start)):
+                # The cluster has had this weakness before.
+                lost = [replace(found.in_plan(with_offer=False), severity=Severity.WARN) for found in lost]
         left_out = list(check_no_disk_left_out(start, end))
         self._refuse(lost + left_out)
         self.findings += lost + left_out
