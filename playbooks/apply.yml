@@ -26,7 +26,7 @@
 #   pve_notify_fields: its extra fields, such as ntfy's topic or Telegram's chat_id (dictionary)
 #   policy: migration options as in the module apply; each is also a variable (dictionary)
 #   accept: IDs of findings to accept
-#   step_timeout: how long a step may take, by default 1h plus the time for the automatic bwlimit; 0 means no limit
+#   step_timeout: how long a step may take, by default 1h plus twice the time of its copies; 0 means no limit
 #   take_over (false): take the work over from another run at once
 #   record (cluster): where to record the work: cluster or file
 #   link_nodes (auto): nodes to ask for link speeds over SSH, if migration_network_min_speed is set

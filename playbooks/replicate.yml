@@ -26,7 +26,7 @@
 #   repair (false): repair failing jobs, and set old volumes aside
 #   discard: the guest's ID or name, to delete those volumes instead (list)
 #   accept: IDs of findings to accept
-#   sync_timeout (1h): how long to wait; 0 means no limit. The copies continue after that.
+#   sync_timeout: how long to wait, by default 1h plus twice the time of the copies; 0 means no limit
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Replicate a guest
   hosts: "{{ lookup('pve.mobility.play_hosts', pve_hosts | default('localhost')) }}"
@@ -43,7 +43,7 @@
           repair: false
           discard: []
           accept: []
-          sync_timeout: 1h
+          sync_timeout: ""
       register: variables
 
     - name: Replicate the guest
@@ -56,7 +56,7 @@
         repair: "{{ variables.given.repair }}"
         discard: "{{ variables.given.discard }}"
         accept: "{{ variables.given.accept }}"
-        timeout: "{{ variables.given.sync_timeout }}"
+        timeout: "{{ omit if variables.given.sync_timeout == '' else variables.given.sync_timeout }}"
       register: replicated
 
     - name: Show the copies

@@ -29,6 +29,7 @@ METHODS = {
     "pct shutdown <vmid>": "POST /nodes/{node}/lxc/{vmid}/status/shutdown",
     "pvesm set <storage>": "PUT /storage/{storage}",
     "pvesr schedule-now <id>": "POST /nodes/{node}/replication/{id}/schedule_now",
+    "pvesr update <id>": "PUT /cluster/replication/{id}",
     "pvesr enable <id>": "PUT /cluster/replication/{id} --disable 0",
     "pvesr disable <id>": "PUT /cluster/replication/{id} --disable 1",
     "ha-manager groupset <group>": "PUT /cluster/ha/groups/{group}",

@@ -72,7 +72,7 @@ options:
   timeout:
     description:
       - Maximum time for each step in seconds; V(0) means no limit.
-      - The default is one hour, plus twice the time that migrations need under the automatic O(bwlimit).
+      - The default is one hour, plus twice the time that the copies need.
     type: str
 seealso:
   - module: pve.mobility.drift_info

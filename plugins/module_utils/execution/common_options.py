@@ -26,6 +26,7 @@ def build_request(of: Callable[..., Request], params: Mapping[str, Any], /, **ch
 
     :param checked: values for fields that do not take the option of their name as it is.
     """
+    params = {"has_default_timeout": params.get("timeout") is None, **params}
     given = {name: params[name] for name in inspect.signature(of).parameters if params.get(name) is not None}
     return of(**{**given, **checked})
 

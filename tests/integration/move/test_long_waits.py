@@ -21,8 +21,8 @@ from tests.helpers.worker import run_task
 
 POOL = {"type": "zfspool", "content": "images,rootdir", "size": "1T"}
 CALLS = {
-    "one guest": ("migrate", {"guest": "200", "target": "pve2"}),
-    "a list": ("migrate", {"guest": ["200", "201"], "target": "pve2"}),
+    "one guest": ("migrate", {"guest": "200", "target": "pve2", "timeout": "1h"}),
+    "a list": ("migrate", {"guest": ["200", "201"], "target": "pve2", "timeout": "1h"}),
     "drain": ("drain", {"node": "pve1", "timeout": "1h"}),
     "move_disk": ("move_disk", {"guest": "200", "disk": "all", "storage": "fast", "allow_stop": True, "timeout": "1h"}),
 }

@@ -153,11 +153,12 @@ def test_a_set_timeout_is_obeyed_and_a_later_run_waits(module, options):
     assert lab.cluster.guest(100).node == "pve2"
 
 
-def test_an_unset_timeout_does_not_grow_for_the_limit_of_the_datacenter():
+def test_an_unset_timeout_also_grows_for_the_limit_of_the_datacenter():
     lab = in_large_steps(one_link_lab(SLOW, disks(50), datacenter={"bwlimit": "migration=10240"}))
     with scratch():
-        assert "within 3600 s and was cancelled" in fails(lab, "migrate", on_timeout="cancel", **MIGRATE[1])
-    assert lab.cluster.guest(100).node == "pve1"
+        result = succeeds(lab, "migrate", on_timeout="cancel", **MIGRATE[1])
+    assert lab.now > 4000 and lab.cluster.guest(100).node == "pve2"
+    assert "bwlimit in the datacenter options" in " ".join(result["warnings"])
 
 
 @pytest.mark.parametrize("guest", [*disks(8), {"disk": "nas:200G", "memory": "8G", "memory_used": "8G"}], ids=str)

@@ -16,6 +16,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.executor.ba
     outcome_of_unmoved,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.execution.overrun import warn_of_overrun
+from ansible_collections.pve.mobility.plugins.module_utils.execution.time_limit import TimeLimit
 from ansible_collections.pve.mobility.plugins.module_utils.model.moves.move import Mode
 from tests.unit.checks.made import CT, VM
 from tests.unit.move.canned import Canned, Said
@@ -104,7 +105,7 @@ def test_a_guest_fails_with_its_unnamed_partner(own, elsewhere, its, taken, said
 )
 def test_work_that_may_outlast_its_task_gets_a_warning(timeout, limit, off_s, said):
     session, report = Canned(), Said()
-    warn_of_overrun(session, report, "It", 120, timeout, limit, off_s=off_s)
+    warn_of_overrun(session, report, "It", 120, TimeLimit(timeout), limit, off_s=off_s)
     assert (session.written.warnings, report.lines) == (
         ([f"It may take 2 min{said}"], [f"  Warning: It may take 2 min{said}"]) if said else ([], [])
     )

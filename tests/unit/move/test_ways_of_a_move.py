@@ -16,6 +16,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.move.poll_t
 )
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import MoveRequest
 from ansible_collections.pve.mobility.plugins.module_utils.execution.overrun import warn_of_overrun
+from ansible_collections.pve.mobility.plugins.module_utils.execution.time_limit import TimeLimit
 from ansible_collections.pve.mobility.plugins.module_utils.model.guests.precondition import Precondition
 from ansible_collections.pve.mobility.plugins.module_utils.model.moves.move import Mode, MoveFacts
 from tests.unit.checks.made import NODES, VM
@@ -109,7 +110,7 @@ def test_each_option_needs_its_own_privileges(options, guest, granted, lacks):
 )
 def test_work_that_may_outlast_its_task_is_announced_and_kept_as_a_warning(timeout, limit, off_s, said):
     session, report = Canned(), Said()
-    warn_of_overrun(session, report, "It", 120, timeout, limit, off_s=off_s)
+    warn_of_overrun(session, report, "It", 120, TimeLimit(timeout), limit, off_s=off_s)
     warnings = [f"It may take 2 min{said}"] if said else []
     assert (session.written.warnings, report.lines) == (warnings, [f"  Warning: {text}" for text in warnings])
 

@@ -78,7 +78,7 @@ def test_options_that_cannot_work_are_refused(options, said):
 def test_blank_entries_of_lists_are_dropped():
     options = {"guest": 104, "replicas": [" pve1", " "], "discard": [" "], "skip_freeze": True}
     assert from_options(options) == ReplicationRequest(
-        "104", ("pve1",), settings=Settings(enabled=None, skip_freeze=True)
+        "104", ("pve1",), settings=Settings(enabled=None, skip_freeze=True), has_default_timeout=True
     )
 
 

@@ -63,7 +63,13 @@ def test_each_option_reaches_the_request():
         "enabled": True,
     }
     assert from_options(options) == ReplicationRequest(
-        "104", ("pve2",), True, settings=Settings("*/5", 1.0, "a"), repair=True, discard=("104",)
+        "104",
+        ("pve2",),
+        True,
+        settings=Settings("*/5", 1.0, "a"),
+        repair=True,
+        discard=("104",),
+        has_default_timeout=True,
     )
 
 

@@ -286,7 +286,9 @@ def test_ha_only_starts_its_own_guests_that_are_off(current, will):
 
 def test_one_storage_as_source_and_target_needs_a_format():
     options = {"guest": 104, "disk": ["all"], "storage": "nfs", "from_storage": "nfs"}
-    assert from_options(options | {"format": "qcow2"}) == DiskRequest("104", "nfs", from_storage="nfs", format="qcow2")
+    assert from_options(options | {"format": "qcow2"}) == DiskRequest(
+        "104", "nfs", from_storage="nfs", format="qcow2", has_default_timeout=True
+    )
     assert (
         refusal(from_options, options)
         == "from_storage and storage are both nfs: there is nothing to move unless you set format."

@@ -79,6 +79,10 @@ class JobLoans:
         """Give a job without a rate one in MB/s, and return whether that has worked."""
         return self._borrow([Loan(LIMITED, job.id, str(rate))], [JobChange(job, replace(job, rate=rate))])
 
+    def record_limit(self, job: ReplicationJob, rate: int) -> bool:
+        """Record the same loan for a job that the caller writes next."""
+        return self._borrow([Loan(LIMITED, job.id, str(rate))], [])
+
     def keep_alive(self) -> None:
         """Show other tasks that this one is at work. One that has taken the note over gives the loans back."""
         try:

@@ -18,8 +18,7 @@ from ...model.guests.startup import STOP_TIMEOUT_S
 from ...planning.placement.options import storage_map
 from ..common_options import build_request, check_minimum, parse_accept, unique_names
 from ..guest.proofs import Proofs
-
-DEFAULT_TIMEOUT_S = 3600.0
+from ..time_limit import DEFAULT_TIMEOUT_S as DEFAULT_TIMEOUT_S
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,7 +72,7 @@ class MoveRequest:
     :ivar conntrack_if_supported: whether to take the state of connections along where both nodes support that. This is
         what ``with_conntrack_state: true`` means for many guests.
     :ivar timeout: the time limit of the move in seconds; 0 for none.
-    :ivar has_default_timeout: whether the user has not set ``timeout``, so that our own limit extends it.
+    :ivar has_default_timeout: whether the user has not set ``timeout``, so that copies extend it.
     :ivar max_pause: the longest allowed pause of a live move in seconds; 0 for no limit.
     :ivar trim: whether to trim the VMs whose disks a live move has filled on LVM-thin.
     :ivar same_pool: whether a storage that the target lacks is replaced by its ID for the same pool.
@@ -196,7 +195,6 @@ def from_options(options: Mapping[str, Any], connection: Connection) -> MoveRequ
         guest="",
         targets=targets,
         stands_alone=True,
-        has_default_timeout=options.get("timeout") is None,
         storage_map=storage_map(options.get("target_storage")),
         accept=parse_accept(options, move_kinds()),
         proofs=Proofs.from_options(options),

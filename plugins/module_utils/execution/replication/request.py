@@ -12,6 +12,7 @@ from ...api.errors import Invalid
 from ...checks.judge import disk_kinds, move_kinds
 from ...planning.replication.replica_set import Settings
 from ..common_options import build_request, parse_accept
+from ..time_limit import DEFAULT_TIMEOUT_S
 
 LEAST_RATE = 1.0
 """The lowest rate limit that Proxmox VE accepts, in MB/s."""
@@ -45,7 +46,8 @@ class ReplicationRequest:
     discard: tuple[str, ...] = ()
     accept: frozenset[str] = frozenset()
     wait: bool = True
-    timeout: float = 3600.0
+    timeout: float = DEFAULT_TIMEOUT_S
+    has_default_timeout: bool = False
 
     @property
     def awaits_copies(self) -> bool:

@@ -8,7 +8,7 @@ A running job has a ``pid``. Afterwards it has a newer ``last_sync`` or a higher
 from __future__ import annotations
 
 import enum
-from collections.abc import Mapping, Sequence
+from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass
 
 from ...api import read
@@ -18,9 +18,12 @@ from ...common.ignoring import ignoring
 from ...common.quantity import format_short_list
 from ...model.replication.jobs import ReplicationJob
 from ...model.verdicts.replica import Replica
+from ...planning.placement.cost import Cost
 from ...work.engine import wait
 from ...work.report import Report
 from ..locate import read_resources
+from ..time_limit import TimeLimit
+from .copy_costs import read_copy_costs
 from .read import guest_of, read_verdicts
 from .writes import run_soon
 
@@ -82,13 +85,13 @@ class AwaitedRun:
 def run_jobs(
     session: Session,
     ids: Sequence[str],
-    deadline: float | None,
+    limit: TimeLimit | float | None,
     report: Report,
     asked: Mapping[str, AwaitedRun] | None = None,
 ) -> dict[str, Replica]:
     """Run the jobs of many guests side by side, and return the verdict on each replica afterwards, by job ID.
 
-    The wait for a job ends when it has run, when one of its nodes is offline, or at the deadline.
+    The wait for a job ends when it has run, when one of its nodes is offline, or at the time limit.
 
     :param asked: the runs that have been requested already, by job ID.
     """
@@ -109,7 +112,19 @@ def run_jobs(
                 waiting.add(job.id)
         return not waiting
 
-    wait(all_have_run, session.clock, deadline, POLL, lambda: f"replication: {format_short_list(sorted(waiting))}")
+    def wait_until(deadline: float | None) -> bool:
+        return bool(wait(all_have_run, session.clock, deadline, POLL, describe))
+
+    def describe() -> str:
+        return f"replication: {format_short_list(sorted(waiting))}"
+
+    def find_copies() -> dict[Hashable, Cost]:
+        return read_copy_costs(session, set(map(guest_of, waiting)))
+
+    if isinstance(limit, TimeLimit):
+        limit.wait(session.clock, session.clock.monotonic(), wait_until, find_copies)
+    else:
+        wait_until(limit)
     return session.retry(lambda: read_verdicts(session, ids))
 
 

@@ -129,7 +129,7 @@ class JobGuard:
             pending &= {job.id for job in seen if is_awaited(job)}
             if not pending:
                 return has_waited
-            has_waited = True
+            has_waited = self.work.has_awaited_runs = True
             yield POLL
 
 

@@ -170,7 +170,7 @@ class DiskMover:
     def _await_end_of_old_replicas(self) -> Steps:
         work = self.work
         for old in work.old_replicas:
-            self._doing = "waiting"
+            self._doing, work.has_awaited_runs = "waiting", True
             self.loans.give_back()
             yield from await_deletion(self._cluster, work.guest, work.request.storage, old)
 

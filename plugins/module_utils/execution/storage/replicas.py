@@ -16,15 +16,17 @@ from ...api import read
 from ...api.errors import ApiError, PermissionDenied, TaskFailed, TimedOut
 from ...api.session import Session
 from ...api.task_list import DISK_MOVES, guest_history
+from ...checks.corosync_link import FLOODED
 from ...checks.disks import REPLICA_LOST
 from ...common.quantity import format_short_list
 from ...model.cluster.resources import Guest
 from ...model.replication.jobs import ReplicationJob
-from ...work.report import Report
+from ..loans.copy_rates import CopyRates
 from ..locate import read_resources
 from ..replication.paused import as_unpaused
 from ..replication.read import check_rights, read_verdicts
 from ..replication.runs import AwaitedRun, run_jobs, why_not_repaired
+from ..time_limit import TimeLimit
 
 
 def lacks_moved_disks(session: Session, guest: Guest) -> bool:
@@ -68,10 +70,12 @@ def require_may_replicate(session: Session, guests: Sequence[Guest]) -> None:
 class NewReplicas:
     """The runs of replication jobs that follow disk moves.
 
+    :ivar rates: what limits the awaited copies. Its owner gives that back.
     :ivar warnings: a sentence for each job that was not run, and is not waited for.
     """
 
     session: Session
+    rates: CopyRates
     warnings: list[str] = field(default_factory=list)
     _awaited: dict[str, AwaitedRun] = field(default_factory=dict)
     _guests: dict[str, Guest] = field(default_factory=dict)
@@ -80,10 +84,16 @@ class NewReplicas:
     def are_awaited(self) -> bool:
         return bool(self._awaited)
 
-    def request(self, guest: Guest, *, awaited: bool) -> None:
-        """Have each enabled job of a guest run whose target is online."""
+    def request(self, guest: Guest, *, awaited: bool, accept: Collection[str] = (), keys: Collection[str] = ()) -> None:
+        """Have each enabled job of a guest run whose target is online.
+
+        :param keys: the disks that have moved; none if an earlier run has moved them.
+        """
         online = self.session.retry(partial(_online_nodes, self.session))
-        for job in _enabled(self.session.retry(partial(read.replication_jobs, self.session, guest))):
+        jobs = _enabled(self.session.retry(partial(read.replication_jobs, self.session, guest)))
+        if awaited and FLOODED.id not in accept:
+            self.rates.limit([job for job in jobs if job.target in online], keys or None)
+        for job in jobs:
             if job.target not in online:
                 self._warn(guest, job, f"{job.target} is offline.")
                 continue
@@ -98,19 +108,18 @@ class NewReplicas:
                 if not awaited:
                     self._warn(guest, job, error.message)
 
-    def wait(self, timeout: float, report: Report, **details: Any) -> None:
+    def wait(self, limit: TimeLimit, **details: Any) -> None:
         """Wait until the awaited jobs have run.
 
-        :param timeout: the time limit in seconds; 0 for none.
         :param details: what an error adds to the result of the task.
         :raises TaskFailed: a job has failed, or its replica lacks a disk.
         :raises TimedOut: a job has not ended in time.
         """
         if not self.are_awaited:
             return
-        deadline = self.session.clock.monotonic() + timeout if timeout else None
+        began = self.session.clock.monotonic()
         try:
-            replicas = run_jobs(self.session, list(self._awaited), deadline, report, self._awaited)
+            replicas = run_jobs(self.session, list(self._awaited), limit, self.rates, self._awaited)
         except ApiError as error:
             labels = format_short_list(list(dict.fromkeys(guest.label for guest in self._guests.values())))
             error.message += f" HA cannot recover {labels} until the moved disks are replicated. Run this again."
@@ -120,9 +129,10 @@ class NewReplicas:
             why = why_not_repaired(replica)
             if not why and job.last_sync > self._awaited[id].after:
                 continue
-            is_late = deadline is not None and self.session.clock.monotonic() >= deadline
+            is_late = bool(limit.base_s) and self.session.clock.monotonic() >= began + limit.seconds
             if is_late or not why:
-                why = f"Job {id} has not copied them yet.{job.describe_rate()} Run this again to wait for it."
+                when = f"within {limit.seconds:g} s" if is_late else "yet"
+                why = f"Job {id} has not copied them {when}.{job.describe_rate()} Run this again to wait for it."
             what = f"The disks of {guest.label} have moved, but HA cannot recover it on {job.target}"
             raise (TimedOut if is_late else TaskFailed)(f"{what}. {why}", job=id, **details)
 

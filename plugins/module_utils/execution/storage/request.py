@@ -17,6 +17,7 @@ from ...model.guests.guest_config import GuestConfig
 from ...model.state import ClusterState
 from ...model.storage.disk import Disk, DiskKind
 from ..common_options import build_request, check_minimum, parse_accept, unique_names
+from ..time_limit import DEFAULT_TIMEOUT_S
 
 ALL = "all"
 _KEY = re.compile(r"^(?:(?:ide|sata|scsi|virtio|unused)\d+|efidisk0|tpmstate0|rootfs|mp\d+)$")
@@ -28,6 +29,7 @@ class DiskRequest:
 
     :ivar disks: the keys of the disks, such as ``scsi0``; empty for all that are part of the guest.
     :ivar timeout: the time limit in seconds; 0 for none.
+    :ivar has_default_timeout: whether the user has not set ``timeout``, so that copies extend it.
     :ivar only_new_id: whether nothing may be copied, even if the two IDs would store new volumes differently.
     :ivar awaits_jobs: whether the guest's jobs are run and waited for in any case. Their runs delete the old replicas.
     :ivar later_replicas: the nodes that get a job for the guest after the move.
@@ -47,7 +49,8 @@ class DiskRequest:
     stop_timeout: int = 180
     preflight: str = "enforce"
     accept: frozenset[str] = frozenset()
-    timeout: float = 3600.0
+    timeout: float = DEFAULT_TIMEOUT_S
+    has_default_timeout: bool = False
     on_timeout: str = "leave"
     only_new_id: bool = False
     awaits_jobs: bool = False

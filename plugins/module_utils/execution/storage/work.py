@@ -61,6 +61,7 @@ class DiskWork:
     :ivar replicates: whether replication jobs have to copy the moved disks.
     :ivar send_order: what says whether a run of those jobs can break them.
     :ivar old_replicas: the volumes that those jobs have to delete before a copy gets their names.
+    :ivar has_awaited_runs: whether the work has had to wait for a run of those jobs.
     :ivar afterwards: a function that completes the change of the storage ID while the guest is off. If it fails, the
         work fails too.
     """
@@ -83,6 +84,7 @@ class DiskWork:
     replicates: bool = False
     send_order: SendOrder = field(default_factory=SendOrder)
     old_replicas: Sequence[OldVolumes] = ()
+    has_awaited_runs: bool = False
     limit: RateLimit = field(default_factory=RateLimit)
 
     @property
