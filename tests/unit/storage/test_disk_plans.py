@@ -277,7 +277,7 @@ def test_the_source_of_a_copy_gets_the_command_that_deletes_it_if_nothing_object
 )
 def test_the_cost_counts_all_disks_and_those_that_are_copied_while_the_guest_is_off(restart, offline, while_off):
     steps = [DiskStep(None, bytes=size * GIB, offline=off) for size, off in zip((1, 2), offline, strict=True)]
-    assert DiskWork(VM, None, steps, restart=restart).cost == cost_of_copy(
+    assert DiskWork(VM, DiskRequest("104", "ceph"), steps, restart=restart).cost == cost_of_copy(
         3 * GIB, while_off and while_off * GIB, RateLimit()
     )
 

@@ -105,13 +105,14 @@ class DiskMover:
     def rows(self) -> list[Row]:
         """Return progress rows for the disks that have arrived, and for the current one."""
         work, guest, step = self.work, self.work.guest, self.work.step
-        base = {"vmid": guest.vmid, "name": guest.name, "target": work.request.storage, "node": guest.node}
+        base = {"vmid": guest.vmid, "name": guest.name, "target": work.request.destination, "node": guest.node}
         rows: list[Row] = [
             base
             | {
                 "state": "done",
                 "disk": row["disk"],
                 "source": row["from"].partition(":")[0],
+                "target": row["storage"],
                 "duration_s": row["duration_s"],
             }
             for row in work.moves
@@ -132,6 +133,7 @@ class DiskMover:
         }
         if step is not None:
             row |= {"disk": step.disk.key, "source": step.disk.storage, "task": step.task, "size": step.disk.size}
+            row["target"] = work.request.storage_of(step.disk)
         return [*rows, row]
 
     def poll(self) -> None:
@@ -172,7 +174,7 @@ class DiskMover:
         for old in work.old_replicas:
             self._doing, work.has_awaited_runs = "waiting", True
             self.loans.give_back()
-            yield from await_deletion(self._cluster, work.guest, work.request.storage, old)
+            yield from await_deletion(self._cluster, work.guest, old)
 
     def _guard_jobs(self, steps: Sequence[DiskStep]) -> Steps:
         self._doing = "waiting"
@@ -310,8 +312,8 @@ class DiskMover:
         params = {name: step.disk.key, **disk_move_parameters(work, step)}
         if work.on_target is None:
             with ignoring(ApiError):
-                listed = read.volumes(self.session, guest.node, work.request.storage, guest.vmid)
-                work.on_target = frozenset(volume.volid for volume in listed)
+                lists = [read.volumes(self.session, guest.node, name, guest.vmid) for name in work.request.storages]
+                work.on_target = frozenset(volume.volid for listed in lists for volume in listed)
         try:
             require_sources_unneeded(self.session, work, [step])
             step.asked_at = self.session.clock.monotonic()
@@ -369,13 +371,13 @@ class DiskMover:
     def _arrived_disk(self, step: DiskStep, config: GuestConfig) -> Disk | None:
         """Return the disk of a step if the configuration names a new volume on the target for it."""
         disk = config.disk(step.disk.key)
-        if disk is not None and disk.volid != step.disk.volid and disk.storage == self.work.request.storage:
+        if disk is not None and disk.volid != step.disk.volid and disk.storage == self.work.request.storage_of(disk):
             return disk
         return None
 
     def _rename(self, step: DiskStep) -> Steps:
         """Give the disk the other ID of its storage."""
-        change = StorageIdChange.of(step.disk, self.work.request.storage)
+        change = StorageIdChange.of(step.disk, self.work.request.storage_of(step.disk))
         step.asked_at = self.session.clock.monotonic()
         self._new_ids.append(change)
         yield from self._write_storage_ids([change])
@@ -457,7 +459,7 @@ def disk_move_parameters(work: DiskWork, step: DiskStep) -> dict[str, Any]:
     """
     request = work.request
     return {
-        "storage": request.storage,
+        "storage": request.storage_of(step.disk),
         "delete": True if request.delete else None,
         "bwlimit": request.bwlimit,
         "digest": work.digest or None,

@@ -107,12 +107,13 @@ def _is_about_to_run(session: Session, guest: Guest, job: ReplicationJob) -> boo
     return False
 
 
-def await_deletion(cluster: ClusterSteps, guest: Guest, storage: str, old: OldVolumes) -> Steps:
+def await_deletion(cluster: ClusterSteps, guest: Guest, old: OldVolumes) -> Steps:
     """Have a job run, and wait until it has deleted the old volumes. It does so before it sends anything.
 
     :raises Blocked: the run has left one.
     """
     session, run = cluster.session, None
+    storage = old.volids[0].partition(":")[0]
     while True:
         jobs = yield from cluster.ask(read.replication_jobs, session, guest)
         job = next((job for job in jobs if job.id == old.job and not job.disabled), None)

@@ -112,7 +112,7 @@ def changed_options(before: Disk, after: Disk) -> list[str]:
 
 def find_leftover_volumes(session: Session, work: DiskWork, config: GuestConfig, fresh: float = 0.0) -> Orphans:
     """Return orphans of the guest on the storages that this work has used."""
-    used = {work.request.storage} | {str(row["from"]).partition(":")[0] for row in work.moves}
+    used = set(work.request.storages) | {str(row["from"]).partition(":")[0] for row in work.moves}
     used |= {str(step.disk.storage) for step in work.steps}
     with ignoring(ApiError):
         return find_orphans(session, work.guest, config, used, fresh)
@@ -132,10 +132,11 @@ def failed_disk_error(
         rest = f"could not check {', '.join(left.unseen)} for leftover volumes"
     disk = config.disk(key)
     where = f"It is still {disk.volid}" if disk is not None else f"The configuration no longer has {key}"
-    full = find_full_pool(session, work.guest.node, [work.request.storage], lines)
+    storage = work.request.storage_of(step.disk)
+    full = find_full_pool(session, work.guest.node, [storage], lines)
     cause = full.sentences if full is not None else _explain_known_failure(work, step, lines)
     return TaskFailed(
-        f"The move of {key} of {work.guest.label} to {work.request.storage} failed: {why.rstrip('.')} (task"
+        f"The move of {key} of {work.guest.label} to {storage} failed: {why.rstrip('.')} (task"
         f" {step.task}). {where}; {rest}.{cause}{_describe_moved_disks(work)}",
         task=step.task,
         disk=key,
@@ -150,7 +151,7 @@ def _is_new(work: DiskWork, verdict: VolumeVerdict) -> bool:
     volid = verdict.volume.volid
     if work.on_target is None:
         return verdict.use is not VolumeUse.ONLY_COPY
-    return volid.startswith(f"{work.request.storage}:") and volid not in work.on_target
+    return volid.partition(":")[0] in work.request.storages and volid not in work.on_target
 
 
 def _explain_known_failure(work: DiskWork, step: DiskStep, lines: list[str]) -> str:
@@ -159,7 +160,7 @@ def _explain_known_failure(work: DiskWork, step: DiskStep, lines: list[str]) -> 
     symptom = find_symptom(lines)
     if symptom is None:
         return ""
-    words = [str(guest.vmid), step.disk.key, work.request.storage]
+    words = [str(guest.vmid), step.disk.key, work.request.storage_of(step.disk)]
     if wanted := work.request.format_of(step.disk):
         words += ["--format", wanted]
     explanation = explain_disk_move(symptom, guest.node, shlex.join(words) if guest.type == "qemu" else None)
@@ -197,8 +198,9 @@ def note_undone(work: DiskWork, error: MobilityError, config: GuestConfig) -> No
 def lost_disk_move_error(work: DiskWork, silence: MobilityError) -> Lost:
     """Return the error for a cluster that has not answered for too long."""
     return Lost(
-        f"The move of disks of {work.guest.label} to {work.request.storage} could not be followed for {OUTAGE:.0f} s"
-        f" ({silence.message.rstrip('.')}). It may continue; run this again to resume.{_describe_moved_disks(work)}",
+        f"The move of disks of {work.guest.label} to {work.request.destination} could not be followed for"
+        f" {OUTAGE:.0f} s ({silence.message.rstrip('.')}). It may continue; run this again to resume."
+        f"{_describe_moved_disks(work)}",
         task=work.step.task if work.step is not None else None,
         **failure_details(work),
     )

@@ -6,11 +6,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from ...api.errors import Invalid, NotFound, Unsupported
 from ...checks.judge import disk_kinds
+from ...common.grouped import group_by_key
+from ...common.quantity import join_with_and
 from ...common.spelling import suggest_name
 from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import GuestConfig
@@ -35,6 +37,8 @@ class DiskRequest:
     :ivar later_replicas: the nodes that get a job for the guest after the move.
     :ivar planned: the definition that the ZFS target will have, in the form of ``GET /storage``; only for a check.
     :ivar foreseen: the cluster after the steps that come first, such as a migration; only for a check.
+    :ivar other_storages: what takes the place of ``storage`` for some of ``disks``, by key.
+    :ivar shares_shutdown: whether an earlier request pays for the shutdown and the start; only for a check.
     :ivar other_formats: what takes the place of ``format`` for single disks, by key; see :mod:`formats`.
     """
 
@@ -57,7 +61,30 @@ class DiskRequest:
     later_replicas: frozenset[str] = frozenset()
     planned: Mapping[str, Any] | None = field(default=None, compare=False)
     foreseen: ClusterState | None = field(default=None, compare=False)
+    other_storages: Mapping[str, str] = field(default_factory=dict)
+    shares_shutdown: bool = False
     other_formats: Mapping[str, str | None] = field(default_factory=dict, compare=False)
+
+    @property
+    def storages(self) -> list[str]:
+        """All storages to which disks go."""
+        return list(dict.fromkeys([self.storage, *self.other_storages.values()]))
+
+    @property
+    def destination(self) -> str:
+        """Those storages in words."""
+        return join_with_and(self.storages)
+
+    def storage_of(self, disk: Disk) -> str:
+        """Return the storage to which a disk goes."""
+        return self.other_storages.get(disk.key, self.storage)
+
+    def parts(self) -> list[DiskRequest]:
+        """Return a request for each storage."""
+        if not self.other_storages:
+            return [self]
+        keys = group_by_key((self.other_storages.get(key, self.storage), key) for key in self.disks)
+        return [replace(self, storage=name, disks=tuple(keys[name]), other_storages={}) for name in keys]
 
     def format_of(self, disk: Disk) -> str | None:
         """Return the wanted format of a disk; None leaves it to Proxmox VE."""
@@ -65,7 +92,7 @@ class DiskRequest:
 
     def is_met_by(self, disk: Disk) -> bool:
         """Return whether a disk already has the wanted storage and format."""
-        return disk.storage == self.storage and self.format_of(disk) in (None, disk.format)
+        return disk.storage == self.storage_of(disk) and self.format_of(disk) in (None, disk.format)
 
 
 def from_options(options: Mapping[str, Any]) -> DiskRequest:

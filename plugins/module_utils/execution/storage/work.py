@@ -5,7 +5,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from ...model.cluster.resources import Guest
@@ -56,7 +56,7 @@ class DiskWork:
     :ivar restart: whether the guest was asked to shut down, perhaps by an interrupted run, and has to be started.
     :ivar was_started: whether the guest was off when its start was due.
     :ivar most_moves: the number of moved disks from which no further copy starts, once the time is up.
-    :ivar on_target: the guest's volumes on the target before the first copy; None if that is unknown.
+    :ivar on_target: the guest's volumes on the targets before the first copy; None if that is unknown.
     :ivar limit: the lowest bandwidth limit for the copies.
     :ivar replicates: whether replication jobs have to copy the moved disks.
     :ivar send_order: what says whether a run of those jobs can break them.
@@ -102,7 +102,11 @@ class DiskWork:
         """What the disks that have yet to move are expected to cost."""
         size = sum(step.bytes for step in self.steps)
         while_off = sum(step.bytes for step in self.steps if self.restart or step.offline)
-        return cost_of_copy(size, while_off if self.restarts else None, self.limit)
+        cost = cost_of_copy(size, while_off if self.restarts else None, self.limit)
+        if self.restarts and self.request.shares_shutdown:
+            restart_s = cost_of_copy(0, 0, self.limit).seconds
+            return replace(cost, seconds=cost.seconds - restart_s, downtime_s=cost.downtime_s - restart_s)
+        return cost
 
     @property
     def off(self) -> bool:
@@ -124,3 +128,29 @@ class DiskWork:
     def step(self) -> DiskStep | None:
         """Return the disk that is being moved, or is next."""
         return self.steps[0] if self.steps else None
+
+
+def joined_work(request: DiskRequest, parts: Sequence[DiskWork]) -> DiskWork:
+    """Return the work for several storages as one, with one shutdown for all disks that need it."""
+    steps = [step for part in parts for step in part.steps]
+    # A move in progress comes first. The other parts have taken it for somebody else's.
+    steps.sort(key=lambda step: (step.task is None, step.offline))
+    is_adopted = any(step.task for step in steps)
+    rewrites = [part.afterwards for part in parts if part.afterwards is not None]
+    orders = [part.send_order for part in parts]
+    return replace(
+        parts[0],
+        request=request,
+        steps=steps,
+        foreign=None if is_adopted else next(filter(None, (part.foreign for part in parts)), None),
+        restart=any(part.restart for part in parts),
+        warnings=[text for part in parts for text in part.warnings],
+        afterwards=(lambda: [rewrite() for rewrite in rewrites]) if rewrites else None,
+        replicates=any(part.replicates for part in parts),
+        send_order=SendOrder(
+            {name for order in orders for name in order.storages},
+            {key: name for order in orders for key, name in order.targets.items()},
+        ),
+        old_replicas=[old for part in parts for old in part.old_replicas],
+        limit=min((part.limit for part in parts), key=lambda limit: limit.rate),
+    )

@@ -8,8 +8,8 @@ first copy that it has made before that stays on the target without a common sna
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
-from dataclasses import dataclass
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, field
 
 from ...model.guests.guest_config import GuestConfig
 from ...model.storage.disk import Disk
@@ -20,16 +20,19 @@ class SendOrder:
     """What the jobs of a guest send before a source that its moves delete.
 
     :ivar storages: the storages whose volumes the jobs send; none if the guest has no job, or no source is deleted.
-    :ivar target: the storage to which the disks move.
+    :ivar targets: the storage to which each disk moves, by key.
     """
 
     storages: Collection[str] = ()
-    target: str = ""
+    targets: Mapping[str, str] = field(default_factory=dict)
 
     def has_new_volume_first(self, disks: Sequence[Disk]) -> bool:
         """Return whether the copy of one of these disks, which move in this order, is sent before a later source."""
-        made = [index for index, disk in enumerate(disks) if disk.replicable and self.target in self.storages]
-        return bool(made) and f"{self.target}:" < self._last_sent(disks[made[0] + 1 :])
+        for number, disk in enumerate(disks, 1):
+            target = self.targets.get(disk.key)
+            if disk.replicable and target in self.storages and f"{target}:" < self._last_sent(disks[number:]):
+                return True
+        return False
 
     def disks_sent_first(self, config: GuestConfig, disks: Sequence[Disk]) -> list[Disk]:
         """Return the guest's disks that are sent before the source of one of these disks, and outlast it."""
