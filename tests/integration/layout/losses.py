@@ -122,12 +122,13 @@ def lost_data(before, future, control, accepted):
         yield f"the guest's disks have lost {', '.join(sorted(behind))}"
 
 
-def broken_jobs(before, after, control):
-    if paused := (after.disabled - before.disabled) & before.jobs.keys():
+def broken_jobs(kept, before, after, control):
+    """:param kept: the jobs that have existed all the time. A new job can get the ID of a removed one."""
+    if paused := (after.disabled - before.disabled) & kept:
         yield f"job {', '.join(sorted(paused))} is left disabled"
     # Without volumes, a job has nothing to protect.
     for name, error in after.errors.items() if after.volumes else ():
-        if name in before.jobs and name in control().able:
+        if name in kept and name in control().able:
             yield f"job {name} is broken for good: {_cause(error)}"
 
 
@@ -154,7 +155,7 @@ class Handover:
     """Looks after each write whether the last working replica goes while no other node has as much."""
 
     def __init__(self, lab, before):
-        self.lab, self.before, self.jobs = lab, before, before.jobs.keys()
+        self.lab, self.before, self.kept = lab, before, set(before.jobs)
         alive = {name for name, node in lab.cluster.nodes.items() if node.up}
         targets = {before.jobs[name] for name in before.working} & alive
         complete = (name for name in targets if all(lab.cluster.storages.find(volid, name) for volid in before.volumes))
@@ -169,8 +170,8 @@ class Handover:
     def look(self):
         self.writes += 1
         now = stock_of(self.lab)
-        has_gone = (self.jobs - now.jobs.keys()) & self.before.working
-        self.jobs = now.jobs.keys()
+        has_gone = (self.kept - now.jobs.keys()) & self.before.working
+        self.kept &= now.jobs.keys()
         if has_gone and self.copies and now.volumes == self.before.volumes:
             others = [marks.marks_on(self.lab, target) for target in now.jobs.values()]
             self.is_early |= not any(copy <= other for copy in self.copies for other in others)
@@ -216,7 +217,7 @@ def judge(story, tell=lambda _text: None):
     wrong = list(lost_data(before, future, control, accepted))
     may_break = any("for good" in refusal for refusal in ends[:-1])
     if not may_break:
-        wrong += broken_jobs(before, future.later, control)
+        wrong += broken_jobs(handover.kept, before, future.later, control)
     if wants_replica(story) and LAST_REPLICA not in accepted and not may_break:
         wrong += lost_replicas(story, before, future.later, control)
         wrong += ["a working replica has gone before its successor had its data"] * handover.is_early

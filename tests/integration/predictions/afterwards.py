@@ -181,8 +181,8 @@ def judge(call):
         if result.get("warnings") and call.module.startswith("replication"):
             return "warned", set()
         again = task(lab, call.module, **call.options)
-        if result.get("waiting"):
-            # A policy leaves the removal of a replica to a later run.
+        if result.get("waiting") or (call.module == "replication_policy" and result["created"]):
+            # A policy leaves the removal of a replica to a later run, and so it does a new replica's place in the rule.
             again = task(lab, call.module, **call.options)
     broken = troubles(lab)
     # A task fails for a job that keeps failing, whoever has broken it.

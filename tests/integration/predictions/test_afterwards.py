@@ -9,7 +9,12 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.checks.effects import DISKS_CHANGE_STORAGE
 from tests.integration.predictions.afterwards import judge
-from tests.integration.predictions.draw_calls import draw_call, draw_failover_call, draw_protected_call
+from tests.integration.predictions.draw_calls import (
+    draw_call,
+    draw_failover_call,
+    draw_protected_call,
+    draw_scarce_call,
+)
 
 FOUND = (7, 70, 201, 225, 241, 274, 317, 343, 346, 363, 371, 390)
 """The seeds that have found a fault."""
@@ -47,6 +52,10 @@ def test_random_calls_on_protected_guests(first):
 @pytest.mark.parametrize("first", range(0, 60, 30))
 def test_random_calls_on_guests_with_a_failover(first):
     assert_nothing_breaks(range(first, first + 30), draw_failover_call)
+
+
+def test_random_calls_on_guests_that_need_what_only_some_nodes_have():
+    assert_nothing_breaks([*range(30), 41], draw_scarce_call)
 
 
 def test_each_kind_of_loss_is_noticed():
