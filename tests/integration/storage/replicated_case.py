@@ -14,6 +14,9 @@ POOL = {"type": "zfspool", "content": "images,rootdir", "sparse": True, "size": 
 VM = {"memory": "1G", "disks": {"scsi0": "tank:100G", "scsi1": "tank:100G"}}
 CONTAINER = {"type": "ct", "memory": "1G", "disk": "tank:100G", "mp0": "tank:100G,mp=/a"}
 WITHOUT_JOBS = {"features": ["move_disk", "stop"], "shells": False}
+_LEAST = [("/vms", "VM.Audit"), ("/vms", "VM.Config.Disk"), ("/storage", "Datastore.AllocateSpace")]
+BLIND = {"privileges": _LEAST, "shells": False}
+ONLY_JOBS = {"privileges": [*_LEAST, ("/vms", "VM.Replicate")], "shells": False}
 WITHOUT_POOL = {"features": ["move_disk", "sync"], "shells": False}
 
 

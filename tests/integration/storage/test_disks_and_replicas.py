@@ -6,12 +6,17 @@ import pytest
 
 from tests.helpers.by_token import sh, succeeds, task
 from tests.helpers.wire import scratch
-from tests.integration.storage.replicated_case import CONTAINER, VM, assert_job_works, config, job, move, moves, start
-
-BLIND = {
-    "privileges": [("/vms", "VM.Audit"), ("/vms", "VM.Config.Disk"), ("/storage", "Datastore.AllocateSpace")],
-    "shells": False,
-}
+from tests.integration.storage.replicated_case import (
+    BLIND,
+    CONTAINER,
+    VM,
+    assert_job_works,
+    config,
+    job,
+    move,
+    moves,
+    start,
+)
 
 
 @pytest.fixture(autouse=True)

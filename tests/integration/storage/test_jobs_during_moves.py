@@ -13,7 +13,9 @@ from tests.helpers.drift_case import exported
 from tests.helpers.wire import scratch
 from tests.integration.drift.apply_case import applied
 from tests.integration.storage.replicated_case import (
+    BLIND,
     CONTAINER,
+    ONLY_JOBS,
     VM,
     WITHOUT_JOBS,
     WITHOUT_POOL,
@@ -61,13 +63,24 @@ def test_by_hand_a_run_between_two_moves_breaks_the_job():
 
 
 @pytest.mark.main_path
-@pytest.mark.parametrize("user", [{}, WITHOUT_POOL, WITHOUT_JOBS], ids=["root", "no pool", "no VM.Replicate"])
+@pytest.mark.parametrize(
+    "user",
+    [{}, WITHOUT_POOL, ONLY_JOBS, WITHOUT_JOBS, BLIND],
+    ids=["root", "no pool", "no Sys.Audit", "no VM.Replicate", "least"],
+)
 def test_the_job_survives_its_schedule(user):
     lab = start()
     moves(lab, **user)
     assert not is_paused(lab)
     assert left_behind(lab) == []
     assert_job_works(lab)
+
+
+def test_the_least_token_that_may_pause_a_job_does_so_and_enables_it_again():
+    lab = start()
+    paused = watch(lab, lambda: is_paused(lab))
+    assert moves(lab, **ONLY_JOBS)["warnings"] == []
+    assert any(paused) and not is_paused(lab)
 
 
 def test_the_job_survives_a_drain_of_its_storage():

@@ -28,7 +28,7 @@ from ..locate import find_guest, read_resources
 from ..replication.read import check_rights
 from ..replication.writes import require_target_unused, write_job_change
 from ..rights import read_rights_on
-from .give_back import give_back
+from .give_back import give_back, still_owed
 from .lender import Lender
 
 _FRESH_S = 60.0
@@ -73,7 +73,7 @@ class JobLoans:
         """Disable these jobs, and return whether that has worked. An earlier task may have paused some already."""
         enabled = [job for job in jobs if not job.disabled]
         changes = [JobChange(job, replace(job, disabled=True)) for job in enabled]
-        return self._borrow(map(pause_of, enabled), changes)
+        return self._borrow([pause_of(job) for job in enabled], changes)
 
     def limit(self, job: ReplicationJob, rate: int) -> bool:
         """Give a job without a rate one in MB/s, and return whether that has worked."""
@@ -114,11 +114,12 @@ class JobLoans:
             ENDED_RUNS.add(self._lease.owner.run)
             self._lease = None
 
-    def _borrow(self, loans: Iterable[Loan], changes: Sequence[JobChange]) -> bool:
+    def _borrow(self, loans: Sequence[Loan], changes: Sequence[JobChange]) -> bool:
         """Record the loans, and then make their changes."""
         try:
+            # What this user could not give back, or the gate would not let us undo, is not borrowed.
+            still_owed(Records(self.session), loans)
             for change in changes:
-                # What the gate would not let us undo is not begun.
                 require_target_unused(self.session, JobChange(change.after, change.before), "keep")
             lease = self._require_lease()
             Lender(lease.records, lambda: lease).record(loans)

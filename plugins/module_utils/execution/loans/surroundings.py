@@ -46,14 +46,18 @@ def read_surroundings(records: Records, loans: Sequence[Loan], own: WorkRecord |
     :param own: the caller's record, which check mode has not written.
     """
     session = records.session
-    rows = session.retry(lambda: session.get("/cluster/status")) or ()
+    members = None if loans[0].kind in (PAUSED, LIMITED) else session.retry(partial(_read_members, session))
     stored = [record for record in session.retry(records.all) if own is None or record.title != own.title]
-    now = Surroundings(
-        seen=session.retry(partial(read_resources, session)),
-        online=frozenset(row["name"] for row in rows if row.get("type") == "node" and row.get("online")),
-        records=(*stored, *filter(None, [own])),
-    )
+    seen = session.retry(partial(read_resources, session))
+    # Whoever may change a job may not have Sys.Audit, which the members need.
+    online = frozenset(node.name for node in seen.nodes if node.online) if members is None else members
+    now = Surroundings(seen=seen, online=online, records=(*stored, *filter(None, [own])))
     return session.retry(partial(_with_details, session, loans, now))
+
+
+def _read_members(session: Session) -> frozenset[str]:
+    rows = session.get("/cluster/status") or ()
+    return frozenset(row["name"] for row in rows if row.get("type") == "node" and row.get("online"))
 
 
 def _with_details(session: Session, loans: Sequence[Loan], now: Surroundings) -> Surroundings:
