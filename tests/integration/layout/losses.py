@@ -18,7 +18,8 @@ from tests.integration.layout.past import draw, state_of
 from tests.integration.layout.sweep import options_of, sweep
 from tests.integration.layout.wishes import GUEST, after_each_write
 
-NEWER_DATA, ONLY_COPY, LAST_REPLICA = "replica-newer-data", "replica-only-copy", "last-replica-lost"
+NEWER_DATA, ONLY_COPY = "replica-newer-data", "replica-only-copy"
+LAST_REPLICA, FULL_POOL = "last-replica-lost", "space-headroom"
 MOST_CONSENTS = 3
 
 
@@ -215,10 +216,12 @@ def judge(story, tell=lambda _text: None):
     tell(f"later: {state_of(lab)}")
     control = cache(lambda: without_task(story))
     wrong = list(lost_data(before, future, control, accepted))
-    may_break = any("for good" in refusal for refusal in ends[:-1])
+    may_break = FULL_POOL in accepted or any("for good" in refusal for refusal in ends[:-1])
     if not may_break:
         wrong += broken_jobs(handover.kept, before, future.later, control)
-    if wants_replica(story) and LAST_REPLICA not in accepted and not may_break:
+    # The consent to a job that may break is none to the removal of another.
+    is_given_up = LAST_REPLICA in accepted or (may_break and handover.kept == before.jobs.keys())
+    if wants_replica(story) and not is_given_up:
         wrong += lost_replicas(story, before, future.later, control)
         wrong += ["a working replica has gone before its successor had its data"] * handover.is_early
     return end, [f"{story.tasks[0][0]}: {fault}" for fault in wrong]

@@ -94,6 +94,11 @@ def test_a_job_that_is_broken_for_good_is_noticed():
         "job 100-0 is broken for good: No common base snapshot",
         "no replica works any more",
     ]
+    assert faults([], destroy_base, consent="space-headroom") == []
+
+
+def test_the_consent_to_a_full_pool_does_not_excuse_a_removal():
+    assert "no replica works any more" in faults([], remove, consent="space-headroom")
 
 
 def test_a_job_that_was_broken_before_is_excused():
