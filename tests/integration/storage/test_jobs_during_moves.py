@@ -7,6 +7,7 @@ from functools import partial
 
 import pytest
 
+from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from pve_lab.guests.replication.jobs import jobs
 from tests.helpers.by_token import sh, succeeds, task
 from tests.helpers.drift_case import exported
@@ -81,6 +82,14 @@ def test_the_least_token_that_may_pause_a_job_does_so_and_enables_it_again():
     paused = watch(lab, lambda: is_paused(lab))
     assert moves(lab, **ONLY_JOBS)["warnings"] == []
     assert any(paused) and not is_paused(lab)
+
+
+@pytest.mark.parametrize(("user", "is_local"), [(WITHOUT_POOL, True), ({}, False)])
+def test_a_pause_that_only_this_machine_knows_is_announced(monkeypatch, user, is_local):
+    lines = []
+    monkeypatch.setattr(SILENT, "say", lambda text, _colour=None: lines.append(text))
+    moves(start(), **user)
+    assert any("only this machine" in line for line in lines) is is_local
 
 
 def test_the_job_survives_a_drain_of_its_storage():

@@ -123,6 +123,7 @@ class JobLoans:
                 require_target_unused(self.session, JobChange(change.after, change.before), "keep")
             lease = self._require_lease()
             Lender(lease.records, lambda: lease).record(loans)
+            self._announce_local_note(lease)
             for change in changes:
                 write_job_change(self.session, change)
         except (NotOwner, TransientError):
@@ -131,6 +132,15 @@ class JobLoans:
             log_ignored(error)
             return False
         return True
+
+    def _announce_local_note(self, lease: Lease) -> None:
+        """Say at once that other controllers cannot give the loans back. A run that is killed has no result."""
+        announce = self.session.clock.announce
+        if lease.warnings and announce is not None and (remedy := lease.records.remedy_to_record_in_cluster()):
+            announce(
+                f"If this task is killed, only this machine knows what it has changed about the replication jobs of"
+                f" guest {self.vmid}. To change that, {remedy}."
+            )
 
     def _require_lease(self) -> Lease:
         self.keep_alive()
