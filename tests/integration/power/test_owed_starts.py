@@ -66,6 +66,18 @@ def test_giving_a_killed_drain_up_starts_a_container_that_its_migration_has_left
     assert runs(lab, 200)
 
 
+def test_restoring_after_a_killed_drain_fails_until_the_container_runs():
+    lab, options = start({200: CONTAINER}), {"node": "pve1", "state": "restored", "take_over": True}
+    with failing(lab, NO_START_AFTER_THE_MOVE):
+        kill_after(lab, "/200/migrate", "drain", node="pve1")
+    foreseen = succeeds(lab, "drain", check=True, **options)
+    assert (foreseen["changed"], [row["vmid"] for row in foreseen["started"]], runs(lab, 200)) == (True, [200], False)
+    with failing(lab, NO_START):
+        assert "no luck" in fails(lab, "drain", **options)
+    assert [row["vmid"] for row in succeeds(lab, "drain", **options)["started"]] == [200]
+    assert runs(lab, 200)
+
+
 def test_a_container_that_a_migration_by_hand_has_left_off_is_named():
     lab = start({200: CONTAINER})
     with failing(lab, NO_START_AFTER_THE_MOVE):
