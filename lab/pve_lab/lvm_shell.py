@@ -31,20 +31,22 @@ def _groups(cluster: Cluster, node: Node) -> list[str]:
 
 
 def _rows(pool: Backing, options: dict[str, str]) -> Iterator[dict[str, str]]:
-    """Yield the pool and its volumes. A clone counts the chunks that it shares with its base."""
+    """Yield the pool and its volumes. A clone counts the chunks of its base, and an inactive volume has no figure."""
     group, _slash, name = pool.name.partition("/")
 
-    def row(lv: str, size: int, used: int, pool_lv: str, metadata: str) -> dict[str, str]:
+    def row(lv: str, size: int, used: int | None, pool_lv: str, metadata: str) -> dict[str, str]:
         in_bytes = options.get("--units", "").lower() == "b"
         number, unit = (str(size), "B") if in_bytes else (f"{size / 2**30:.2f}", "g")
         text = number if "--nosuffix" in options else number + unit
-        values = (lv, group, text, pool_lv, f"{100 * used / max(1, size):.2f}", metadata)
+        values = (lv, group, text, pool_lv, "" if used is None else f"{100 * used / max(1, size):.2f}", metadata)
         return dict(zip(_HEADINGS, values, strict=True))
 
     metadata = 100 * thin_pools.metadata_used(pool) / thin_pools.metadata_size(pool)
     yield row(name, pool.size, pool.used, "", f"{metadata:.2f}")
     for volume in pool.volumes.values():
-        yield row(volume.name, volume.size, min(volume.size, volume.used + volume.shared), name, "")
+        is_active = volume.active and not volume.name.startswith("base-")
+        used = min(volume.size, volume.used + volume.shared) if is_active else None
+        yield row(volume.name, volume.size, used, name, "")
 
 
 @shell_command("lvs")

@@ -108,3 +108,19 @@ def test_a_pool_that_is_made_by_hand_holds_data_and_goes_with_its_volumes():
     assert shell(lab, "pve1", "dd if=/dev/pve/vm-102-disk-0") == "words"
     shell(lab, "pve1", "lvremove --yes pve/more")
     assert shell(lab, "pve1", "lvs --noheadings -o lv_name").split() == ["data", "vm-100-disk-0"]
+
+
+def test_after_a_boot_lvs_has_no_figure_for_a_volume_until_it_is_used():
+    lab = cluster(unused0={"storage": "thin", "size": "4G", "used": "1G"})
+
+    def figures():
+        rows = shell(lab, "pve1", "lvs --noheadings --separator : -o lv_name,data_percent").split()
+        return [row.partition(":")[2] for row in rows if row.startswith("vm-100-")]
+
+    assert figures() == ["25.00", "25.00"]
+    lab.cluster.power_off(lab.cluster.nodes["pve1"])
+    lab.cluster.power_on(lab.cluster.nodes["pve1"])
+    lab.advance(400)
+    assert figures() == ["", ""]
+    task(lab, "100/status/start")
+    assert sorted(figures()) == ["", "25.00"]

@@ -12,6 +12,7 @@ from pve_lab.errors import Die
 from pve_lab.guests.drives import CLOUDINIT_SIZE, drives
 from pve_lab.guests.resources import mapping_errors, mapping_nodes
 from pve_lab.guests.start_network import mtu_too_big, not_attached, plug
+from pve_lab.pve import thin_pools
 from pve_lab.pve.device_mapper import activation_error
 from pve_lab.pve.formats import GuestConfig, parse_guest_config, parse_property_string
 from pve_lab.pve.mapping import parse_mappings
@@ -324,6 +325,7 @@ def launch(
         # Not every caller has made the checks of a start.
         process.pci = reserve_pci(cluster, node, entry.vmid, config)
     node.running[entry.vmid] = process
+    thin_pools.activate_attached(cluster, node.name, config.current)
     if not qemu:
         node.cached.add(entry.vmid)
     if status == "running":

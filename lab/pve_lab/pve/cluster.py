@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from pve_lab.errors import Die
 from pve_lab.faults import Faults
-from pve_lab.pve import votes
+from pve_lab.pve import thin_pools, votes
 from pve_lab.pve.formats import GuestConfig, parse_guest_config, parse_key_value, print_guest_config
 from pve_lab.pve.identity import written
 from pve_lab.pve.locks import Locks
@@ -161,6 +161,7 @@ class Cluster:
             rename_cards(node)
             node.files = {path: text for path, text in node.files.items() if not path.startswith("/run/")}
             node.cached.clear()
+            thin_pools.deactivate_all(self, node.name)
             node.powered = node.linked = node.daemon_up = True
             node.shutting_down = node.proxy_up = False
             node.daemon_starts += 1

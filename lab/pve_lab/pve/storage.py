@@ -86,6 +86,7 @@ class Volume:
     :ivar data: the text that ``dd`` has written to it, which stands for its content.
     :ivar tagged: LVM has the tag that Proxmox VE gives it; volumes that were made by hand lack that.
     :ivar zeroes: bytes of ``used`` that a mirror has allocated on LVM-thin, and that a trim gives back.
+    :ivar active: LVM-thin has a device for it. After a boot, it has none until the volume is used.
     """
 
     name: str
@@ -114,6 +115,7 @@ class Volume:
     data: str = ""
     tagged: bool = True
     zeroes: int = 0
+    active: bool = True
 
     @classmethod
     def load(cls, row: dict[str, Any]) -> Volume:
@@ -418,6 +420,7 @@ class Storages:
         if backing.taken(volume) > backing.avail:
             raise Die(f"storage '{storage}' has not enough free space on node '{node}': out of space")
         volume.created = volume.created or self._cluster.engine.now
+        volume.active = True
         backing.volumes[volume.name] = volume
         return volume
 

@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
 from pve_lab.errors import Die
@@ -59,6 +60,25 @@ def pool_with(cluster: Cluster, node: str, name: str) -> Backing | None:
     group, _slash, volume = name.partition("/")
     pools = pools_on(cluster, node).values()
     return next((pool for pool in pools if pool.name.startswith(f"{group}/") and volume in pool.volumes), None)
+
+
+def deactivate_all(cluster: Cluster, node: str) -> None:
+    """A node boots. Proxmox VE 9 turns the autoactivation of its thin volumes off."""
+    if cluster.nodes[node].release >= (9, 0):
+        for pool in pools_on(cluster, node).values():
+            for volume in pool.volumes.values():
+                volume.active = False
+
+
+def activate_attached(cluster: Cluster, node: str, config: Mapping[str, str]) -> None:
+    """A guest starts, which activates its volumes except the unused ones."""
+    for key, value in config.items():
+        for word in () if key.startswith("unused") else str(value).split(","):
+            storage, _colon, name = word.partition(":")
+            is_volume = name.startswith("vm-") and storage in cluster.storages.definitions()
+            pool = pool_of(cluster, storage, node) if is_volume else None
+            if pool is not None and name in pool.volumes:
+                pool.volumes[name].active = True
 
 
 def data_bytes(volume: Volume) -> int:

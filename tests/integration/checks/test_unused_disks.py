@@ -4,8 +4,7 @@
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.api.errors import MobilityError
-from tests.helpers.by_token import fails, succeeds
+from tests.helpers.by_token import fails, succeeds, task
 from tests.helpers.client import Lab
 from tests.helpers.drain_case import drain
 from tests.helpers.wire import scratch
@@ -69,9 +68,83 @@ def test_a_thick_unused_disk_keeps_no_more_than_its_reservation(tmp_path):
     assert len(lab.get("/nodes/pve2/qemu")) == 3
 
 
-def test_a_drain_onto_lvm_thin_names_all_that_has_to_be_accepted(tmp_path):
+def reboot(lab, node):
+    lab.cluster.power_off(lab.cluster.nodes[node])
+    lab.advance(30)
+    lab.cluster.power_on(lab.cluster.nodes[node])
+    lab.advance(400)
+
+
+def vms_on(lab, node):
+    return {row["vmid"] for row in lab.get(f"/nodes/{node}/qemu")}
+
+
+def beside_a_full_vm(used="2G", pve2_used="35G", more=None):
+    """The pool of pve1 holds far more than the unused disk does."""
+    unused = {"storage": "old", "size": "50G", "used": used}
+    guests = {
+        100: {"node": "pve1", "name": "files", "memory": "1G", "disk": "ceph:1G", "unused0": unused},
+        101: {"node": "pve1", "memory": "1G", "disk": {"storage": "old", "size": "25G", "used": "24G"}},
+    }
+    old = STORAGES["thin"] | {"content": "images", "size": "80G", "per_node": {"pve2": {"used": pve2_used}}}
+    storages = {"old": old, "ceph": {"type": "rbd", "pool": "vms", "content": "images"}}
+    lab = Lab.from_dict(
+        {"nodes": ["pve1", "pve2"], "qdevice": True, "storages": storages, "guests": guests | (more or {})}
+    )
+    lab.advance(90)
+    return lab
+
+
+@pytest.mark.parametrize(("used", "left"), [("2G", 18), ("17G", 3)])
+def test_with_ssh_an_unused_disk_on_lvm_thin_counts_with_its_data_and_may_use_the_headroom(used, left):
+    lab = beside_a_full_vm(used)
+    succeeds(lab, "drain", node="pve1")
+    assert (vms_on(lab, "pve2"), free(lab, "pve2")) == ({100, 101}, left)
+
+
+def test_with_ssh_unused_data_that_does_not_fit_is_refused_despite_the_consent():
+    lab = beside_a_full_vm("30G")
+    fails(lab, "drain", node="pve1", accept=["space-unsure"])
+    assert not vms_on(lab, "pve2")
+
+
+@pytest.mark.parametrize("why", ["no shell", "inactive"])
+@pytest.mark.parametrize(
+    "call", [("drain", {"node": "pve1"}), ("migrate", {"guest": ["100", "101"], "target": "pve2"})]
+)
+def test_a_disk_that_cannot_be_measured_is_named_and_one_consent_lifts_the_refusal(why, call):
+    lab, (module, options) = beside_a_full_vm(), call
+    if why == "inactive":
+        reboot(lab, "pve1")
+        for vmid in (100, 101):
+            lab.post(f"/nodes/pve1/qemu/{vmid}/status/start")
+        lab.advance(60)
+    options = options | {"shells": why == "inactive"}
+    refusal = fails(lab, module, **options)
+    assert "unused0 of 100 files" in refusal and "set accept=space-unsure" in refusal
+    succeeds(lab, module, accept=["space-unsure"], **options)
+    assert (vms_on(lab, "pve2"), free(lab, "pve2")) == ({100, 101}, 18)
+
+
+def test_unmeasured_disks_hold_no_more_together_than_their_pool():
     lab = cluster("thin", "10G", count=3)
-    with pytest.raises(MobilityError, match="set accept=no-storage,space-unsure"):
-        drain(lab, tmp_path / "journal.json", to=["pve2"])
-    drain(lab, tmp_path / "journal.json", to=["pve2"], accept=["no-storage", "space-unsure"])
-    assert len(lab.get("/nodes/pve2/qemu")) == 3
+    succeeds(lab, "drain", node="pve1", to=["pve2"], shells=False)
+    assert free(lab, "pve2") == 30
+
+
+@pytest.mark.parametrize("features", [["drain"], None])
+def test_the_way_home_needs_no_consent(features):
+    archive = {"node": "pve1", "running": False, "disk": {"storage": "old", "size": "30G", "used": "25G"}}
+    lab = beside_a_full_vm(more={102: archive})
+    options = {"node": "pve1", "shells": False} | ({"features": features} if features else {})
+    succeeds(lab, "drain", exclude=["101", "102"], accept=["space-unsure"], **options)
+    succeeds(lab, "drain", state="returned", **options)
+    assert vms_on(lab, "pve1") == {100, 101, 102}
+
+
+@pytest.mark.parametrize(("used_on_pve2", "fits"), [("90G", False), ("70G", True)])
+def test_a_token_that_cannot_read_the_size_goes_by_what_the_source_holds(used_on_pve2, fits):
+    lab = cluster("thin", used_on_pve2)
+    result = task(lab, "migrate", guest="100", target="pve2", features=["migrate"], shells=False)
+    assert (vms_on(lab, "pve2") == {100}) == fits
+    assert fits or "up to 20 GiB needed for unused0 of 100" in result["msg"]

@@ -98,7 +98,7 @@ def test_the_most_common_cause_excludes_most_nodes():
 def test_a_refusal_has_the_figures_of_its_node():
     why, ledger = TargetRefusals(()), Ledger({}, {"a": 3 * GIB}, {"a": GIB}, {("tank", "b"): GIB})
     why.memory("a", ResourceNeed(4 * GIB), ledger)
-    why.storage("b", {"tank": 2 * GIB}, ledger)
+    why.storage("b", ResourceNeed(0, {"tank": 2 * GIB}), ledger)
     why.rule("c")
     assert [found.message for (found,) in why.reasons.values()] == [
         "a has 2 GiB of memory available, and 4 GiB are needed",

@@ -256,6 +256,7 @@ class Copy:
                 raise Die(f"{self._command(stream, wanted)} failed: exit code 255")
             self.say(f"{what} already exists - importing with a different name")
             new = free_disk_name(cluster, self.storage, target, volume, wanted)
+        volume.active = True
         copy = replace(
             volume, name=new, used=0, snapshots=[replace(item) for item in volume.snapshots], dirty=0, parent=None,
             created=cluster.engine.now, block_size=None, zeroes=0, shared=0,

@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """How much of local volumes is used. One request each, so only for guests whose full size might not fit somewhere.
 
-Only ZFS and files have an answer: LVM-thin always reports 0. Only the shell of a node knows what ZFS reserves.
-An unused disk is always asked for, because the configuration lacks its size.
+Only ZFS and files have an answer: LVM-thin always reports 0. Only the shell of a node knows what ZFS reserves,
+and what an unused disk holds on LVM-thin. Such a disk is always asked for, because the configuration lacks its size.
 """
 
 from __future__ import annotations
@@ -21,9 +21,11 @@ from ...model.storage.disk import Disk, DiskKind, volume_name
 from ...model.storage.storage_types import ZFS
 from ...model.storage.storages import StorageStatus, accepted_disk_content
 from ...model.zfs.zfs_space import MOST_PER_BYTE
+from ..node.host import ask_nodes
 from ..zfs.reservations import read_zvols
 from .cluster import ClusterReading
 from .reader import Reader
+from .thin_volumes import list_thin_volumes
 
 
 class UsageReading:
@@ -72,13 +74,16 @@ class UsageReading:
         *,
         together: bool,
     ) -> None:
-        """Read the reservations of the VMs that might not fit on some ZFS pool. That costs a login for each node.
+        """Read unused disks on LVM-thin, and the reservations of the VMs that might not fit on some ZFS pool.
+
+        That costs a login for each node.
 
         :param together: whether all these guests may be copied to one pool.
         """
         pools = {item.id: item.where for item in self._cluster.storages if item.type == ZFS}
         free = [row.avail for rows in statuses.values() for row in rows if row.active and row.storage in pools]
-        configs = map(self.with_usage, configs)
+        configs = [self.with_usage(config) for config in configs]
+        self._ask_for_thin_volumes(session, configs)
         vms = [config for config in configs if config.type == "qemu" and config.node not in self._reader.dead]
         sizes = {vm.vmid: sum(disk.size or 0 for disk in vm.disks if disk.storage in pools) for vm in vms}
         harmless = min(free, default=math.inf) / MOST_PER_BYTE
@@ -96,6 +101,25 @@ class UsageReading:
                 if space is not None:
                     self._reserved.setdefault(vm.vmid, {})[disk.key] = space.reserved
                     self._used.setdefault(vm.vmid, {}).setdefault(disk.key, space.used)
+
+    def _ask_for_thin_volumes(self, session: Session, configs: Iterable[GuestConfig]) -> None:
+        """Read the data of unused disks on LVM-thin. They are copied offline, so nothing else of them arrives."""
+        pools = {item.id: item.where or "" for item in self._cluster.storages if item.can.filled_by_mirror}
+        unused = [
+            (config, disk)
+            for config in configs
+            for disk in config.disks
+            if disk.kind is DiskKind.UNUSED and disk.storage in pools
+        ]
+        if not unused or session.host_of is None:
+            return
+        nodes = {config.node for config, _disk in unused} - {*self._reader.dead, *session.without_lvs}
+        answers = dict(ask_nodes(session, sorted(nodes), list_thin_volumes))
+        session.without_lvs |= nodes - answers.keys()
+        for config, disk in unused:
+            group = pools[disk.storage or ""].partition("/")[0]
+            if used := answers.get(config.node, {}).get(f"{group}/{volume_name(disk.volid)}"):
+                self._used.setdefault(config.vmid, {})[disk.key] = used
 
     def with_usage(self, config: GuestConfig) -> GuestConfig:
         """Return the configuration with the sizes, and the used and the reserved bytes, that were read."""

@@ -133,21 +133,29 @@ class Route:
         return SpaceNeed.between(min(copy.used, size), max(copy.used, size) if volume.snapshots else copy.used, size)
 
     def _most_data(self, volume: VolumeTransfer) -> int:
-        """Return the most bytes that a volume can hold. LVM-thin only reports what its whole pool holds."""
+        """Return the most bytes that a volume can hold. Without a shell, LVM-thin only shows its whole pool."""
         source = volume.storage
         if source is None or not source.can.filled_by_mirror:
             return volume.full_copy
+        if volume.used is not None:
+            return min(volume.full_copy, volume.used)
         pool = self.state.storage_on(source.id, self.source)
         if pool is None or not pool.active or not pool.total:
             return volume.full_copy
         return min(volume.full_copy, pool.used)
 
     def full_size(self, volume: VolumeTransfer) -> int:
-        """Return what plans set aside for a volume: its size, and more on a raidz. An unused disk cannot grow."""
+        """Return what plans set aside for a volume: its size, and more on a raidz.
+
+        An unused disk cannot grow. On a thin pool, only its certain data counts: the move's check refuses the doubt.
+        """
         status = self.state.storage_on(volume.to, self.target)
         is_raidz = status is not None and any(vdev.parity for vdev in status.layout)
         full = self.space(volume).full if is_raidz else volume.full_copy
-        return min(full, self.space(volume).most) if volume.disk.kind is DiskKind.UNUSED else full
+        if volume.disk.kind is not DiskKind.UNUSED:
+            return full
+        storage, need = self.state.storage(volume.to), self.space(volume)
+        return min(full, need.least if storage is not None and storage.can.filled_by_mirror else need.most)
 
 
 def volume_transfers(

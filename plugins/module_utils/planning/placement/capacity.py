@@ -19,6 +19,7 @@ from ...model.moves.mapped_devices import free_devices, wanted_device_counts
 from ...model.moves.move import MoveFacts
 from ...model.moves.volume_transfer import Route
 from ...model.state import ClusterState
+from ...model.storage.disk import DiskKind
 from ...model.verdicts.huge_pages import covered_by_reserve
 
 NO_MEMORY = "no-memory"
@@ -36,6 +37,7 @@ class ResourceNeed:
 
     :ivar unused: the part of the assigned ``memory`` that it does not use.
     :ivar huge: the part that is in huge pages; None if that is unknown, and left to the checks.
+    :ivar detached: the part of ``disks`` that is for unused disks.
     """
 
     memory: int = 0
@@ -43,6 +45,12 @@ class ResourceNeed:
     devices: Mapping[str, int] = field(default_factory=dict)
     unused: int = 0
     huge: int | None = None
+    detached: Mapping[str, int] = field(default_factory=dict)
+
+    @property
+    def of_storage(self) -> ResourceNeed:
+        """The need without memory and devices."""
+        return ResourceNeed(0, self.disks, detached=self.detached)
 
     @classmethod
     def memory_of(cls, guests: Iterable[Guest]) -> ResourceNeed:
@@ -58,14 +66,16 @@ class ResourceNeed:
     def total(cls, needs: Iterable[ResourceNeed]) -> ResourceNeed:
         memory = unused = huge = 0
         disks = Counter[str]()
+        detached = Counter[str]()
         devices = Counter[str]()
         for need in needs:
             memory += need.memory
             unused += need.unused
             huge += need.huge or 0
             disks.update(need.disks)
+            detached.update(need.detached)
             devices.update(need.devices)
-        return cls(memory, disks, devices=devices, unused=unused, huge=huge)
+        return cls(memory, disks, devices=devices, unused=unused, huge=huge, detached=detached)
 
     @classmethod
     def to_start(cls, guest: Guest, config: GuestConfig | None) -> ResourceNeed:
@@ -78,13 +88,17 @@ class ResourceNeed:
 def resources_for_move(facts: MoveFacts) -> ResourceNeed:
     """Return what a move needs. A stopped guest needs no memory, and a replica is already there."""
     disks = Counter[str]()
+    detached = Counter[str]()
     for volume in facts.volumes:
         if volume.full_copy:
             route = Route(facts.state, facts.guest.node, facts.target.name, live=facts.live)
-            disks[volume.to] += route.full_size(volume)
+            size = route.full_size(volume)
+            disks[volume.to] += size
+            if volume.disk.kind is DiskKind.UNUSED:
+                detached[volume.to] += size
     if not facts.guest.running:
-        return ResourceNeed(0, disks)
-    return replace(ResourceNeed.to_start(facts.guest, facts.config), disks=disks)
+        return ResourceNeed(0, disks, detached=detached)
+    return replace(ResourceNeed.to_start(facts.guest, facts.config), disks=disks, detached=detached)
 
 
 @dataclass(slots=True)
@@ -95,7 +109,8 @@ class Ledger:
     when it ends.
 
     At first, a node's memory is what its running guests are assigned, and the headroom is kept. ``relaxed`` only asks
-    that what they use fits beside the node's own need. Storage of unknown size has room for anything.
+    that what they use fits beside the node's own need, and leaves unused disks to the checks, which add up real data.
+    Storage of unknown size has room for anything.
 
     :ivar sizes: the bytes that guests can use on each node.
     :ivar limits: the bytes that may be assigned there.
@@ -104,6 +119,7 @@ class Ledger:
         these limits to the checks altogether.
     :ivar pages: the bytes of the free huge pages that nodes have reserved. They are not part of ``sizes``.
     :ivar huge: the bytes in huge pages that guests have brought to those nodes.
+    :ivar detached: the bytes that unused disks have taken of ``free``.
     """
 
     sizes: dict[str, int]
@@ -116,6 +132,7 @@ class Ledger:
     unused: dict[str, int] = field(default_factory=dict)
     pages: dict[str, int] = field(default_factory=dict)
     huge: dict[str, int] = field(default_factory=dict)
+    detached: dict[tuple[str, str], int] = field(default_factory=dict)
 
     @classmethod
     def of(cls, state: ClusterState, thresholds: Thresholds, accept: Collection[str] = (), spare: float = 0) -> Ledger:
@@ -151,6 +168,7 @@ class Ledger:
             free=dict(self.free),
             devices=dict(self.devices),
             huge=dict(self.huge),
+            detached=dict(self.detached),
         )
 
     def memory_left(self, node: str, huge: int = 0) -> int:
@@ -180,7 +198,20 @@ class Ledger:
             return False
         if NO_STORAGE in waived:
             return True
-        return all(self.free.get((storage, node), size) >= size for storage, size in need.disks.items())
+        return not need.disks or self.lacking_space(node, need) is None
+
+    def lacking_space(self, node: str, need: ResourceNeed) -> tuple[str, int, int] | None:
+        """Return a storage of the node that is too small for ``need``, with its free and the needed bytes."""
+        for storage, size in need.disks.items():
+            free, needed = self.free.get((storage, node)), size
+            if free is None:
+                continue
+            if self.relaxed:
+                free += self.detached.get((storage, node), 0)
+                needed -= need.detached.get(storage, 0)
+            if needed and free < needed:
+                return storage, free, needed
+        return None
 
     def lacking_device(self, node: str, need: ResourceNeed) -> str:
         """Return a mapping that has too few free devices on the node, or nothing."""
@@ -203,6 +234,8 @@ class Ledger:
         for storage, size in need.disks.items():
             if (storage, node) in self.free:
                 self.free[storage, node] -= times * size
+        for storage, size in need.detached.items():
+            self.detached[storage, node] = self.detached.get((storage, node), 0) + times * size
         for name, number in need.devices.items():
             if (name, node) in self.devices:
                 self.devices[name, node] -= times * number

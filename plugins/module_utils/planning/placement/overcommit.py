@@ -6,6 +6,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
+from dataclasses import replace
 
 from ...checks.capacity import MEMORY, locks_its_memory
 from ...checks.space import SPACE_UNSURE
@@ -41,11 +42,14 @@ def offer_overcommit(
     needed = blocking | {MEMORY.id if reasons[0].id == NO_MEMORY else NO_STORAGE}
     if MEMORY.id in needed and any(map(locks_its_memory, moves)):
         return
-    disks = ResourceNeed.total(map(resources_for_move, moves)).disks
-    if not ledger.fits(name, ResourceNeed(0, disks)):
+    if not replace(ledger, relaxed=True, accepted=frozenset()).fits(name, _storage_for(moves)):
         needed.add(NO_STORAGE)
     accept = ",".join(sorted(needed | movers.options.accept))
     why.blocked(name, [reasons[0].unsure(_DOUBTS[reasons[0].id], accept)])
+
+
+def _storage_for(moves: Iterable[MoveFacts]) -> ResourceNeed:
+    return ResourceNeed.total(map(resources_for_move, moves)).of_storage
 
 
 def _filled_on_thin_pools(moves: Iterable[MoveFacts]) -> ResourceNeed:

@@ -23,6 +23,7 @@ from ...model.moves.storage_map import with_storages
 from ...model.moves.volume_transfer import Route, volume_transfers
 from ...model.software.release import Version
 from ...model.state import ClusterState
+from ...model.storage.disk import DiskKind
 from ...model.storage.storage_types import ZFS
 from ...model.verdicts.huge_pages import covered_by_reserve, reserved_pages
 from .affinity import Affinity
@@ -57,6 +58,8 @@ class _Replay:
     """The bytes that KSM saves. Guests that leave a node only free memory beyond that."""
     covered: dict[str, int] = field(default_factory=dict)
     """The bytes that guests have in the reserved huge pages of each node, and that ``used`` leaves out."""
+    detached: Counter[Place] = field(default_factory=Counter)
+    """The bytes of ``used`` that unused disks have brought. The checks of the moves have judged those."""
     limit: dict[Place, int] = field(default_factory=dict)
     known: dict[str, Version] = field(default_factory=dict)
     broken: list[str] = field(default_factory=list)
@@ -160,7 +163,9 @@ def _replay_move_start(replay: _Replay, move: Move, moment: float) -> None:
     replay.moving[guest.vmid] = move.target
     _check_rules(replay, guest, move)
     _recount_huge_pages(replay, move.target)
-    for place, size in _room_taken(replay, guest, move, move.target).items():
+    taken, detached = _room_taken(replay, guest, move, move.target)
+    replay.detached.update(detached)
+    for place, size in taken.items():
         _add_usage(replay, place, size, moment, move)
 
 
@@ -188,12 +193,13 @@ def _check_rules(replay: _Replay, guest: Guest, move: Move) -> None:
             replay.broken.append(f"{move.label} would go to {move.target} against rule {rule.id}.")
 
 
-def _room_taken(replay: _Replay, guest: Guest, move: Move, node: str) -> Counter[Place]:
-    """Return what the guest takes on the source or on the target, in full; replicas are there already."""
+def _room_taken(replay: _Replay, guest: Guest, move: Move, node: str) -> tuple[Counter[Place], Counter[Place]]:
+    """Return what the guest takes on a node in full, and the part for unused disks. Replicas are there already."""
+    detached = Counter[Place]()
     found = Counter({(node, ""): guest.memory_in_use}) if guest.running else Counter[Place]()
     config = replay.configs.get(guest.vmid) or replay.state.config(guest.vmid)
     if config is None:
-        return found
+        return found, detached
     replicated = move.target in replay.data.get(guest.vmid, ())
     mapping = {} if node == move.source else move.storage_map
     for volume in volume_transfers(replay.state, config, move.target, mapping):
@@ -202,8 +208,11 @@ def _room_taken(replay: _Replay, guest: Guest, move: Move, node: str) -> Counter
             continue
         if not (replicated and volume.disk.replicate and storage.type == ZFS and volume.to == storage.id):
             route = Route(replay.state, move.source, node, live=move.mode is Mode.ONLINE)
-            found[node, volume.to] += route.full_size(replace(volume, replica=False))
-    return found
+            size = route.full_size(replace(volume, replica=False))
+            found[node, volume.to] += size
+            if volume.disk.kind is DiskKind.UNUSED:
+                detached[node, volume.to] += size
+    return found, detached
 
 
 def _add_usage(replay: _Replay, place: Place, size: int, moment: float, move: Move) -> None:
@@ -215,7 +224,8 @@ def _add_usage(replay: _Replay, place: Place, size: int, moment: float, move: Mo
         replay.touched[place] = (now, moment)
     limit = replay.limit[place]
     node, storage = place
-    if limit and now > limit and (NO_STORAGE if storage else MEMORY.id) not in replay.policy.judge.accept:
+    is_over = limit and now - replay.detached[place] > limit
+    if is_over and (NO_STORAGE if storage else MEMORY.id) not in replay.policy.judge.accept:
         what = f"storage {storage}" if storage else "memory"
         replay.broken.append(
             f"{move.label} would fill the {what} of {node}: {format_size(now)} of {format_size(limit)}."
@@ -227,7 +237,10 @@ def _replay_move_end(replay: _Replay, move: Move) -> None:
     guest = replay.state.guest(move.guest)
     if guest is None or replay.moving.pop(move.guest, None) is None:
         return
-    for place, size in _room_taken(replay, guest, move, move.source).items():
+    taken, detached = _room_taken(replay, guest, move, move.source)
+    for place, size in detached.items():
+        replay.detached[place] = max(0, replay.detached[place] - size)
+    for place, size in taken.items():
         if place in replay.used:
             replay.touched.setdefault(place, (replay.used[place], move.end))
             shared = replay.shared.get(place, 0)

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The hosts of a lab as throw-away Debians that reach each other by OpenSSH, in a network of their own.
 
-Only the programs of Proxmox VE, of ZFS, Ceph and corosync, and ``systemctl`` and ``uname`` are the lab's. The hosts are
+Only the programs of Proxmox VE, ZFS, LVM, Ceph and corosync, and ``systemctl`` and ``uname`` are the lab's. Hosts are
 awkward on purpose: root's shell is zsh, they speak German and show a banner, and on every second one Ansible logs in
 as a user with sudo, whose shell prints a greeting.
 """
@@ -28,8 +28,8 @@ from tests.system.programs.shells.served_lab import served
 
 PACKAGES = ("ethtool", "iproute2", "iputils-ping", "locales", "python3-apt", "python3-fusepy", "zsh")
 STAND_INS = """
-    ceph corosync-cfgtool corosync-quorumtool ha-manager pct proxmox-boot-tool pve-zsync pve8to9 pvecm pvesh pvesm pvesr
-    pveversion qm systemctl systemd-run uname zfs zpool
+    ceph corosync-cfgtool corosync-quorumtool ha-manager lvs pct proxmox-boot-tool pve-zsync pve8to9 pvecm pvesh pvesm
+    pvesr pveversion qm systemctl systemd-run uname zfs zpool
 """.split()
 LAB_FOLDERS = ("/etc/pve", "/etc/cron.d", "/var/lib/pve-zsync")
 LOG = "/tmp/commands"

@@ -11,11 +11,13 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.di
     mounts_command,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.huge_pages import read_free_pages
+from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.thin_volumes import list_thin_volumes
 from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.listing import run_listing
 from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.reservations import list_zvols
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resources import Guest
 from ansible_collections.pve.mobility.plugins.module_utils.model.moves.discs import parse_disc_mounted, parse_tray_locks
 from ansible_collections.pve.mobility.plugins.module_utils.model.zfs.datasets import parse_datasets
+from tests.helpers.client import Lab
 from tests.helpers.recovery_case import alive, datasets, vm
 from tests.integration.recovery.datasets import CONTAINER, sh
 
@@ -138,3 +140,12 @@ def test_the_shell_shows_reservations_and_huge_pages(start):
     assert list_zvols(host, "pve1")["tank/vm-100-disk-0"].reserved == 2**30
     sizes = root.sh("ls /sys/kernel/mm/hugepages || true").split()
     assert (2 in read_free_pages(host, "pve1")) == ("hugepages-2048kB" in sizes)
+
+
+def test_the_shell_shows_the_data_of_thin_volumes(start):
+    thin = {"type": "lvmthin", "vgname": "pve", "thinpool": "data"}
+    guest = {"node": "pve1", "disk": {"storage": "thin", "size": "4G", "used": "1G"}}
+    lab = Lab.from_dict({"nodes": ["pve1"], "storages": {"thin": thin}, "guests": {100: guest}})
+    root = start(lab).roots["pve1"]
+    host = ScriptHost("pve1", lambda script: Output(0, root.sh(script)))
+    assert list_thin_volumes(host, "pve1")["pve/vm-100-disk-0"] // 2**20 == 1024
