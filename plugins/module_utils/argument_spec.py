@@ -22,6 +22,7 @@ from .common.quantity import parse_rate_mb, parse_seconds
 from .common.spelling import invalid_choice_message, match_ignoring_case, suggest_name
 from .execution.move.policy import UNITS
 from .inputs.guests import KEYS, SELECTING, as_conditions, parse_guests
+from .inputs.layouts import LAYOUT_OPTIONS, naming_place
 from .model.cluster.datacenter import PROPERTIES
 from .model.cluster.thresholds import Thresholds
 
@@ -155,23 +156,58 @@ def with_policy(spec: Spec, options: dict[str, Any]) -> dict[str, Any]:
     if "policy" not in spec or not options["policy"]:
         return options
     of_module = {name: row for name, row in spec.items() if name != "policy" and name not in CONNECTION_SPEC}
-    names = {alias: name for name, row in of_module.items() for alias in (name, *row.get("aliases", ()))}
-    for name in options["policy"]:
-        if name not in names:
-            raise Invalid(
-                f"policy: this task has no option {name}, and would ignore it.{suggest_name(str(name), names)}"
-            )
+    _require_known_names(of_module, options["policy"], "policy")
     # Roles leave what is not set empty.
-    given = {names[name]: value for name, value in options["policy"].items() if value not in (None, "")}
-    rows = {name: of_module[name] | {"aliases": []} for name in given}
+    given = {name: value for name, value in options["policy"].items() if value not in (None, "")}
+    with naming_place("policy"):
+        options.update(_checked_options(of_module, given))
+    return options
+
+
+def with_checked_layouts(spec: Spec, options: dict[str, Any]) -> dict[str, Any]:
+    """Check and convert the entries of the option ``layouts`` like the options of a task.
+
+    The options are changed in place, and returned.
+
+    :raises Invalid: an entry has an unknown option, or one with a wrong value or none.
+    """
+    if "layouts" not in spec or not isinstance(options["layouts"], Mapping):
+        return options
+    of_entry = {name: spec[name] for name in LAYOUT_OPTIONS}
+    checked: dict[str, Any] = {}
+    for guest, entry in options["layouts"].items():
+        where = f"layouts: {guest}"
+        if not isinstance(entry, Mapping):
+            raise Invalid(f"{where} needs a dictionary of options, such as {{node: pve1}}, or {{}} for the defaults.")
+        _require_known_names(of_entry, entry, where)
+        for name in (name for name, value in entry.items() if value is None or value == ""):
+            raise Invalid(f"{where}: {name} has no value. Give it one, or delete the key.")
+        if str(guest).strip() in checked:
+            raise Invalid(f"layouts has {guest} twice. Delete one entry.")
+        with naming_place(where):
+            checked[str(guest).strip()] = normalize_options(_checked_options(of_entry, entry), of_entry)
+    options["layouts"] = checked
+    return options
+
+
+def _require_known_names(spec: Spec, entries: Mapping[str, Any], where: str) -> None:
+    names = [alias for name, row in spec.items() for alias in (name, *row.get("aliases", ()))]
+    for name in (name for name in entries if name not in names):
+        raise Invalid(f"{where}: this task has no option {name}, and would ignore it.{suggest_name(str(name), names)}")
+
+
+def _checked_options(spec: Spec, entries: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the options of a dictionary, checked as Ansible checks those of a task."""
+    names = {alias: name for name, row in spec.items() for alias in (name, *row.get("aliases", ()))}
+    given = {names[name]: value for name, value in entries.items()}
+    rows = {name: spec[name] | {"aliases": []} for name in given}
     given = normalize_arguments(rows, given)
     if wrong := describe_bad_value(rows, given):
-        raise Invalid(f"policy: {wrong}")
+        raise Invalid(wrong)
     checked = ArgumentSpecValidator(rows).validate(given)
     if checked.error_messages:
-        raise Invalid(f"policy: {checked.error_messages[0]}")
-    options.update(checked.validated_parameters)
-    return options
+        raise Invalid(checked.error_messages[0])
+    return dict(checked.validated_parameters)
 
 
 def normalize_arguments(spec: Spec, arguments: Mapping[str, Any]) -> dict[str, Any]:

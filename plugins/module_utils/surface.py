@@ -23,7 +23,7 @@ from .api.rehearsal import is_rehearsal, with_simulated_connection
 from .api.session import Session
 from .api.trace import is_tracing
 from .api.writes import Writes
-from .argument_spec import Spec, describe_bad_value, normalize_options, with_policy
+from .argument_spec import Spec, describe_bad_value, normalize_options, with_checked_layouts, with_policy
 from .common.ignoring import ignoring
 from .execution.grant_command import with_grant_command, with_grant_remedies
 from .execution.guest.identity import with_recognized_guests
@@ -32,6 +32,7 @@ from .execution.rights import explain_not_found
 from .execution.visibility import require_pools_visible
 from .failure import BUGS, bug_result, failure_result, with_changes
 from .inputs.guests import typed_guest_names
+from .inputs.layouts import layout_entries
 from .inputs.nodes import respell_nodes, typed_nodes
 from .inputs.storages import filters_by_storage, respell_storages, typed_storages
 from .module_trace import run_traced, short_name
@@ -90,7 +91,9 @@ def run_module_work(
     :param connect: a function that returns the connection for the options.
     """
     try:
-        params = with_simulated_connection(normalize_options(with_policy(spec, params), spec))
+        params = with_simulated_connection(
+            normalize_options(with_checked_layouts(spec, with_policy(spec, params)), spec)
+        )
         session = Session(connect(params))
     except MobilityError as error:
         return failure_result(error, Writes(mention_none=False))
@@ -165,7 +168,9 @@ def _run_with_cluster_spelling(work: Work, call: Call) -> dict[str, Any]:
     nodes_may_differ = any(name != name.lower() or " " in name for name in typed_nodes(call.params))
     has_upper_case = any(name != name.lower() for name in storages)
     storages_may_differ = has_upper_case or bool(storages and filters_by_storage(call.params))
-    call = respelled(call, nodes_may_differ, storages_may_differ)
+    # One entry's refusal does not stop the others, so there is no second attempt.
+    has_entries = bool(layout_entries(call.params))
+    call = respelled(call, nodes_may_differ or has_entries, storages_may_differ or has_entries)
     while True:
         try:
             result = work(call)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: guest_layout
-short_description: Give a guest its node, storage and replicas
+short_description: Give guests their node, storage and replicas
 version_added: 2.1.0
 description:
   - Deletes the source of each disk that it moves, and each replica that is no longer wanted.
@@ -28,7 +28,7 @@ notes:
   - A container restarts when it migrates. The task fails if a guest that ran before its steps is off afterwards.
   - A guest that shares its HA rule with others leaves that rule just before it gets its own, because Proxmox VE allows
     only one. From then on, its rule is changed in place.
-  - If a guest has its layout, this costs five requests, plus one each for HA, for O(allow_stop) and for each replica.
+  - A guest that has its layout costs about eight requests. In O(layouts), it costs one, and one for O(allow_stop).
 extends_documentation_fragment:
   - pve.mobility.api
   - pve.mobility.attributes
@@ -41,13 +41,22 @@ options:
   guest:
     description: ID (VMID) of the guest, or its name if that is unique in the cluster.
     type: str
-    required: true
+  layouts:
+    description:
+      - Instead of O(guest), a dictionary of options for each guest, by ID or name. Other guests are not touched.
+      - An entry takes all options but O(parallel) and O(placement). Those beside O(layouts) are its defaults.
+      - The guests get one plan, and work side by side. One that is refused stays as it is, the others go on, and the
+        task then fails. For a swap, one VM may wait on a third node.
+    type: dict
+    version_added: 2.2.0
   node:
     description: The node that the guest is on.
     type: str
   storage:
-    description: The storage of all its disks, including the EFI disk, TPM state and cloud-init drive.
-    type: str
+    description:
+      - The storage of all its disks, including the EFI disk, TPM state and cloud-init drive.
+      - Or a dictionary with a storage for each disk, such as C(scsi0). Other disks stay.
+    type: raw
   replicas:
     description:
       - The other nodes that keep a replica; V([]) for none. The guest's own node may be in the list too.
@@ -55,7 +64,8 @@ options:
     type: list
     elements: str
   schedule:
-    description: When the jobs run, as a calendar event such as V(*/5). By default, new jobs run every 15 minutes.
+    description: When the jobs run, as a calendar event such as V(*/5). By default, a new job runs like the one that
+      it replaces, or every 15 minutes.
     type: str
   rate:
     description: Bandwidth limit of each job in MB/s, or with a unit; V(0) means no limit.
@@ -64,6 +74,20 @@ options:
     description: Whether the guest may be shut down to move its disks, and started again. Containers need that.
     type: bool
     default: false
+  stop_timeout:
+    description: Seconds that a guest has for each shutdown, unless C(down) in its option C(startup) gives it more.
+    type: str
+    default: 3m
+    version_added: 2.2.0
+  bwlimit:
+    description: Limit of each migration and disk move in KiB/s, or such as V(100M). HA ignores it for its migrations.
+    type: str
+    version_added: 2.2.0
+  parallel:
+    description: Maximum number of guests of O(layouts) that migrate or move disks at a time; V(0) means no limit.
+    type: int
+    default: 4
+    version_added: 2.2.0
   accept:
     description: IDs of blocking findings to accept.
     type: list
@@ -88,27 +112,32 @@ EXAMPLES = r"""
     storage: tank
     replicas: [pve1]
 
-- name: Put it on Ceph, where it needs no replica
+- name: Put it on Ceph, where it needs no replica, and the proxy on pve1
   pve.mobility.guest_layout:
-    guest: mail
-    storage: ceph-ssd
-    replicas: []
+    layouts:
+      mail: {storage: ceph-ssd, replicas: []}
+      proxy: {node: pve1}
 """
 
 RETURN = r"""
-guest: {description: The guest., returned: success, type: dict, sample: {vmid: 102, type: qemu, name: mail}}
-node: {description: The node it is on., returned: success, type: str, sample: pve2}
-disks: {description: The storage of each disk., returned: success, type: dict, sample: {scsi0: tank}}
-replicas: {description: The other nodes with a replica., returned: success, type: list, elements: str, sample: [pve1]}
+guest: {description: The guest., returned: with O(guest), type: dict, sample: {vmid: 102, type: qemu, name: mail}}
+node: {description: The node it is on., returned: with O(guest), type: str, sample: pve2}
+disks: {description: The storage of each disk., returned: with O(guest), type: dict, sample: {scsi0: tank}}
+replicas:
+  description: The other nodes with a replica.
+  returned: with O(guest)
+  type: list
+  elements: str
+  sample: [pve1]
 ha_nodes:
   description: The nodes of its HA node affinity rule; empty without one.
-  returned: success
+  returned: with O(guest)
   type: list
   elements: str
   sample: [pve1, pve2]
 steps:
   description: The steps in their order, with their expected cost.
-  returned: success
+  returned: with O(guest)
   type: list
   elements: dict
   contains:
@@ -121,6 +150,18 @@ steps:
     duration_s: {description: Duration of the step in seconds., type: int, sample: 360}
     downtime_s: {description: How long the guest is down., type: int, sample: 0}
     no_failover_s: {description: How long the step takes its failover away., type: int, sample: 0}
+guests:
+  description: These values for each entry, with C(changed), and after a failure C(failed), C(msg) and C(failure).
+  returned: with O(layouts)
+  type: dict
+  sample: {mail: {changed: false, node: pve2, disks: {scsi0: tank}, replicas: [pve1], ha_nodes: [], steps: []}}
+  version_added: 2.2.0
+total:
+  description: The expected data, duration and downtime of all steps.
+  returned: with O(layouts)
+  type: dict
+  sample: {bytes: 34359738368, duration_s: 360, downtime_s: 0}
+  version_added: 2.2.0
 findings: {description: The findings of the checks., returned: always, type: list, elements: dict, sample: []}
 warnings: {description: Warnings of the steps., returned: when there are some, type: list, elements: str, sample: []}
 failure:
@@ -134,20 +175,26 @@ failure:
 from functools import partial
 from typing import Any
 
+from ..module_utils.api.errors import Invalid
 from ..module_utils.argument_spec import spec
-from ..module_utils.execution.layout.request import from_options
+from ..module_utils.execution.layout.many import run_many
+from ..module_utils.execution.layout.request import from_options, requests_of_entries
 from ..module_utils.execution.layout.run import run
 from ..module_utils.execution.power.left_off import remembering_left_off
 from ..module_utils.surface import Call, main
 
 SPEC = spec(
-    guest={"type": "str", "required": True},
+    guest={"type": "str"},
+    layouts={"type": "dict"},
     node={"type": "str"},
-    storage={"type": "str"},
+    storage={"type": "raw"},
     replicas={"type": "list", "elements": "str"},
     schedule={"type": "str"},
     rate={"type": "str"},
     allow_stop={"type": "bool", "default": False},
+    stop_timeout={"type": "str", "default": "3m"},
+    bwlimit={"type": "str"},
+    parallel={"type": "int", "default": 4},
     accept={"type": "list", "elements": "str", "default": []},
     placement={"type": "raw"},
     timeout={"type": "str"},
@@ -155,8 +202,14 @@ SPEC = spec(
 
 
 def work(call: Call) -> dict[str, Any]:
-    request = from_options(call.params)
-    return remembering_left_off(call.session, partial(run, call.session, request, call.report, check=call.check))
+    options = call.params
+    if (options["guest"] is None) == (options["layouts"] is None):
+        raise Invalid("Set either guest, for one guest, or layouts, for several.")
+    if options["layouts"] is None:
+        reach = partial(run, call.session, from_options(options))
+    else:
+        reach = partial(run_many, call.session, requests_of_entries(options), options["parallel"])
+    return remembering_left_off(call.session, partial(reach, call.report, check=call.check))
 
 
 if __name__ == "__main__":

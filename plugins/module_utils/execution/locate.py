@@ -86,7 +86,7 @@ def find_guest(seen: Resources, wanted: str) -> Guest:
                 privileges=["VM.Audit"],
             )
         return guest
-    found = seen.named(match_ignoring_case(wanted, {guest.name for guest in seen.guests}))
+    found = seen.named(wanted) or seen.named(match_ignoring_case(wanted, {guest.name for guest in seen.guests}))
     if len(found) > 1:
         listed = ", ".join(f"{guest.vmid} on {guest.node}" for guest in found)
         raise Invalid(f"The name {wanted} is not unique: {listed}. Use the VMID.")

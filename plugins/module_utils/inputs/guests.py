@@ -14,6 +14,7 @@ from ..common.errors import Invalid
 from ..common.grouped import group_by_key
 from ..common.spelling import match_ignoring_case, suggest_name
 from ..model.cluster.resources import Guest
+from .layouts import layout_entries
 
 KEYS = ("vmids", "names", "tags", "pools", "nodes", "listed")
 """The keys of a selector. ``listed`` holds the IDs, ranges and names that were typed without a key."""
@@ -113,7 +114,7 @@ def single_guests(typed: Any, option: str = "guests") -> list[str] | None:
 
 def typed_guest_names(options: Mapping[str, Any]) -> set[str]:
     """Return the names and patterns by which the options of a task select guests."""
-    words = set()
+    words = {name for name in layout_entries(options) if not name.isdecimal()}
     for option in SELECTING:
         given = options.get(option)
         # The module that reads the option refuses it, with its own message.

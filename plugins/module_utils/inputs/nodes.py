@@ -8,6 +8,7 @@ from collections.abc import Collection, Mapping
 from typing import Any
 
 from ..common.spelling import match_ignoring_case
+from .layouts import layout_entries
 
 _NODE_OPTIONS = frozenset({"node", "nodes", "target", "to", "replicas", "order", "last"})
 _NESTED = ("policy", "rules")
@@ -15,7 +16,7 @@ _NESTED = ("policy", "rules")
 
 def typed_nodes(options: Mapping[str, Any]) -> list[str]:
     """Return the names of nodes in the options of a module."""
-    found = []
+    found = [node for entry in layout_entries(options).values() for node in typed_nodes(entry)]
     for name, value in options.items():
         items = value if isinstance(value, list) else [value]
         for item in items:
@@ -34,6 +35,8 @@ def respell_nodes(options: Mapping[str, Any], nodes: Collection[str], *more: str
     :param more: other options of this module that name nodes.
     """
     found = dict(options)
+    if entries := layout_entries(options):
+        found["layouts"] = {guest: respell_nodes(entry, nodes) for guest, entry in entries.items()}
     for name, value in options.items():
         if name in _NESTED and isinstance(value, Mapping):
             found[name] = respell_nodes(value, nodes)

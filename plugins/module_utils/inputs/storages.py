@@ -9,6 +9,7 @@ from collections.abc import Callable, Collection, Mapping
 from typing import Any
 
 from ..common.spelling import match_ignoring_case
+from .layouts import layout_entries
 
 
 def typed_storages(options: Mapping[str, Any]) -> list[str]:
@@ -45,6 +46,8 @@ def _map_storage_ids(options: Mapping[str, Any], rename: Callable[[str], str]) -
     # zfs_storage defines a storage, and remote_migrate names those of another cluster.
     if "blocksize" in options or "target_cluster" in options:
         return found
+    if entries := layout_entries(options):
+        found["layouts"] = {guest: _map_storage_ids(entry, rename) for guest, entry in entries.items()}
     for name, value in options.items():
         if name == "policy" and isinstance(value, Mapping):
             found[name] = _map_storage_ids(value, rename)
@@ -54,6 +57,8 @@ def _map_storage_ids(options: Mapping[str, Any], rename: Callable[[str], str]) -
             found[name] = re.sub(r"[^\s,:]+", lambda word: rename(word[0]), value)
         elif name in ("storage", "from_storage", "working_storage") and isinstance(value, str):
             found[name] = value and rename(value)
+        elif name == "storage" and isinstance(value, Mapping):
+            found[name] = {key: rename(item) if isinstance(item, str) else item for key, item in value.items()}
         elif (name == "storages" or (name == "targets" and "storage" in options)) and isinstance(value, list):
             found[name] = [rename(str(item)) for item in value]
     return found

@@ -7,7 +7,7 @@ from __future__ import annotations
 from functools import partial
 
 from ...api import read
-from ...api.errors import Conflict, TimedOut
+from ...api.errors import TimedOut
 from ...api.session import Session
 from ...api.task_list import DISK_MOVES, HA_MOVE_REQUEST, guest_history
 from ...model.cluster.resources import Guest
@@ -19,15 +19,10 @@ from ..move.in_progress import find_ha_move, find_move_in_tasks, move_tasks_on_o
 POLL_S = 3.0
 
 
-def require_no_unfinished_work(session: Session, guest: Guest) -> None:
-    """Refuse to change a guest during a drain, an upgrade or a recovery. It could go back to a node that they need.
-
-    :raises Conflict: such work is unfinished.
-    """
+def describe_unfinished_work(session: Session) -> list[str]:
+    """Return the lines about a drain, an upgrade or a recovery. A guest could go to a node that they need."""
     found = status.run(session)
-    if any(row["out_of_service"] for row in found["work"]):
-        lines = [f"{guest.label} is not changed until this work is finished.", *found["lines"]]
-        raise Conflict("\n".join(lines), guest=guest.vmid)
+    return found["lines"] if any(row["out_of_service"] for row in found["work"]) else []
 
 
 def find_starting_migration(session: Session, guest: Guest) -> MoveHandle | None:

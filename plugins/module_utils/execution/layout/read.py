@@ -1,34 +1,35 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Reads what the steps of a guest are planned by.
+"""Reads what the steps of guests are planned by.
 
-Requests: 2 for the guest, 1 for the storages, 2 for its jobs, 1 for HA's rules, and 1 for each replica.
+Requests: 1 for each guest, 1 for the storages, 1 for the jobs and 1 for each node, 1 for HA's rules, and 1 for each
+storage of each node with a replica.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass
+from functools import partial
+from typing import TypeVar
 
-from ...api import read
-from ...api.errors import ApiError, Invalid, NodeUnreachable, NotFound
+from ...api.errors import Invalid, MobilityError, NodeUnreachable, NotFound
 from ...api.session import Session
-from ...common.ignoring import ignoring
+from ...common.grouped import group_by_key
 from ...common.quantity import join_with_and
 from ...common.spelling import suggest_name
 from ...model.cluster.resources import Guest, Resources
 from ...model.guests.guest_config import GuestConfig
 from ...model.records.recovery import dead_node_remedy
-from ...model.replication.jobs import ReplicationJob
-from ...model.replication.replica_evidence import ReplicaEvidence
 from ...model.state import ClusterState
-from ...model.storage.disk import volume_name
 from ...model.storage.storage_types import ZFS
-from ...model.verdicts.replica import Replica, judge_replica, replicated_disks
+from ...model.verdicts.replica import Replica
 from ...planning.layout.steps import LayoutStep, plan_steps
-from ...planning.layout.wish import Layout, Wish, layout_of
+from ...planning.layout.wish import Layout, Wish, layout_of, storages_by_disk
 from ..locate import find_guest, find_node
-from ..replication.read import read_jobs, read_verdicts
-from ..snapshot.collect import start_obstacles
+from .lists import GuestLists
+
+Value = TypeVar("Value")
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,43 +48,84 @@ class LayoutPlan:
     replicas: dict[str, Replica]
     steps: list[LayoutStep]
 
+    @property
+    def storages(self) -> set[str]:
+        """The storages of the guest's disks in the end."""
+        return set((storages_by_disk(self.config) | dict(self.layout.disks)).values())
+
 
 def read_plan(session: Session, seen: Resources, name: str, wish: Wish) -> LayoutPlan:
     """Read a guest, and plan its steps.
 
     :raises MobilityError: the wish names what does not exist, or cannot be true of this guest.
     """
-    guest = find_guest(seen, name)
+    plans, errors = read_plans(session, seen, {name: wish})
+    if errors:
+        raise errors[name]
+    return plans[name]
+
+
+def read_plans(
+    session: Session, seen: Resources, wishes: Mapping[str, Wish]
+) -> tuple[dict[str, LayoutPlan], dict[str, MobilityError]]:
+    """Read guests, and return by the given names their plans, and why the others have none.
+
+    :raises Invalid: two names mean one guest.
+    """
+    errors: dict[str, MobilityError] = {}
+
+    def for_each(names: Iterable[str], work: Callable[[str], Value]) -> dict[str, Value]:
+        found = {}
+        for name in names:
+            try:
+                found[name] = work(name)
+            except MobilityError as error:
+                errors[name] = error
+        return found
+
+    guests = for_each(wishes, partial(find_guest, seen))
+    _require_each_once(guests)
+    guests = for_each(guests, lambda name: _require_in_reach(seen, guests[name], wishes[name]))
+    lists = GuestLists(session, seen, list(guests.values()))
+    states = for_each(guests, lambda name: lists.state_of(guests[name]))
+    layouts = for_each(states, lambda name: _possible_layout(wishes[name], states[name]))
+    replicas = lists.read_replicas([states[name] for name in layouts])
+
+    plans = {}
+    for name, layout in layouts.items():
+        state, guest, (config,) = states[name], guests[name], states[name].guest_configs
+        own = replicas[guest.vmid]
+        proven = [node for node, replica in own.items() if replica.proven and not replica.broken]
+        plans[name] = LayoutPlan(
+            seen, state, guest, config, layout, own, plan_steps(state, guest, config, layout, proven)
+        )
+    return plans, errors
+
+
+def _require_each_once(guests: Mapping[str, Guest]) -> None:
+    for names in group_by_key((guest.vmid, name) for name, guest in guests.items()).values():
+        if len(names) > 1:
+            raise Invalid(f"layouts has {guests[names[0]].label} twice, as {join_with_and(names)}. Delete one entry.")
+
+
+def _require_in_reach(seen: Resources, guest: Guest, wish: Wish) -> Guest:
     for node in filter(None, (wish.node, *(wish.replicas or ()))):
         find_node(seen, node)
     if find_node(seen, guest.node).status == "offline":
         remedy = dead_node_remedy(guest.node)
         raise NodeUnreachable(f"{guest.label} is on {guest.node}, which is offline: {remedy}.", node=guest.node)
-
-    config = read.config(session, guest)
-    jobs = tuple(read_jobs(session, guest, online=True).values())
-    state = ClusterState(
-        nodes=seen.nodes,
-        guests=(guest,),
-        guest_configs=(config,),
-        storages=tuple(read.storages(session)),
-        replication_jobs=jobs,
-        # The rule of a guest that HA ignores for now will count again.
-        ha_rules=read.ha_rules(session) if guest.hastate is not None else (),
-        start_obstacles=start_obstacles(session, [guest]),
-    )
-    layout = layout_of(wish, state, guest)
-    _require_possible(state, guest, config, layout)
-    replicas = _read_replicas(session, state, jobs)
-    proven = [node for node, replica in replicas.items() if replica.proven and not replica.broken]
-    steps = plan_steps(state, guest, config, layout, proven)
-    return LayoutPlan(seen, state, guest, config=config, layout=layout, replicas=replicas, steps=steps)
+    return guest
 
 
-def _require_possible(state: ClusterState, guest: Guest, config: GuestConfig, layout: Layout) -> None:
-    """Refuse a layout that no order of steps can reach."""
-    names = {layout.storage or disk.storage for disk in config.disks if disk.attached and disk.storage}
-    for name in sorted(filter(None, names)):
+def _possible_layout(wish: Wish, state: ClusterState) -> Layout:
+    """Return the end of a wish for the one guest of a state. Refuse one that no order of steps can reach."""
+    (guest,), (config,) = state.guests, state.guest_configs
+    layout, disks = layout_of(wish, state, guest), storages_by_disk(config)
+    for key in sorted(layout.disks.keys() - disks.keys()):
+        hint = suggest_name(key, disks) or f" It has {', '.join(disks) or 'none'}."
+        raise NotFound(f"{guest.label} has no disk {key} that could move.{hint}")
+    names = set((disks | dict(layout.disks)).values())
+    for name in sorted(names):
         storage = state.storage(name)
         if storage is None:
             hint = suggest_name(name, (item.id for item in state.storages))
@@ -95,23 +137,9 @@ def _require_possible(state: ClusterState, guest: Guest, config: GuestConfig, la
                 f" storage to one that {layout.node} has."
             )
     is_on_zfs = any(item.id in names and item.type == ZFS and not item.shared for item in state.storages)
-    if layout.replicas and not is_on_zfs and (layout.names_replicas or layout.storage or layout.node != guest.node):
+    if layout.replicas and not is_on_zfs and (layout.names_replicas or layout.disks or layout.node != guest.node):
         raise Invalid(
             f"{guest.label} would have no disk on local ZFS, so it cannot have a replica on"
             f" {join_with_and(sorted(layout.replicas))}. Set storage to a ZFS storage, or set replicas: []."
         )
-
-
-def _read_replicas(session: Session, state: ClusterState, jobs: tuple[ReplicationJob, ...]) -> dict[str, Replica]:
-    """Return the verdict on each replica, by node. More than their lists of volumes is only read in case of doubt."""
-    volumes = {}
-    for job in (job for job in jobs if job.target not in state.offline):
-        for storage in sorted({str(disk.storage) for disk in replicated_disks(state, job.guest)}):
-            with ignoring(ApiError):
-                listed = read.volumes(session, job.target, storage, job.guest)
-                volumes[job.target, storage] = frozenset(volume_name(volume.volid) for volume in listed)
-    with_volumes = replace(state, replica_evidence=ReplicaEvidence(volumes=volumes))
-    verdicts = {job.id: judge_replica(with_volumes, job) for job in jobs}
-    doubtful = [id for id, found in verdicts.items() if found.broken or found.job.disabled or not found.proven]
-    verdicts |= read_verdicts(session, doubtful)
-    return {replica.node: replica for replica in verdicts.values()}
+    return layout

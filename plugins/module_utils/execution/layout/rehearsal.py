@@ -7,7 +7,7 @@ Each step gets the checks of its operation. Only the failover is judged once, be
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -23,13 +23,13 @@ from ...checks.ha_rules import RuleChange
 from ...checks.layout import check_only_own_node, check_rule_fits_replicas, looks_like_failover
 from ...checks.replica_loss import check_failed_over
 from ...checks.replication import EMPTY
-from ...checks.replication_jobs import NO_SPACE, check_first_copy, first_copy_needs, pool_of
+from ...checks.replication_jobs import NO_SPACE, check_first_copy, first_copy_needs
 from ...checks.scope import Scope
 from ...checks.skipped_disks import SKIPPED, check_no_disk_left_out
 from ...common.ignoring import ignoring
 from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import GuestConfig
-from ...model.ha.ha_config import partner_groups
+from ...model.moves.room import Room, room_of
 from ...model.moves.state_after import (
     state_after_disk_moves,
     state_after_migration,
@@ -41,7 +41,6 @@ from ...model.moves.state_after import (
 from ...model.moves.volume_transfer import Route
 from ...model.state import ClusterState
 from ...model.storage.disk import DiskKind
-from ...model.storage.storage_types import ZFS
 from ...model.storage.storages import SeenVolume
 from ...model.verdicts.replica import replicated_disks
 from ...planning.layout.outlook import JudgedStep, cost_of_copies, describe_settings
@@ -54,21 +53,18 @@ from ...planning.replication.risks import wrong_choices_by_rules
 from ...work.claims import ReplicaClaim
 from ..changes import refuse_blocking
 from ..move.policy import resolve_placement
-from ..move.prepare import decide_move, snapshot_for_moves
+from ..move.prepare import decide_move
 from ..move.targets import MoveContext
 from ..move.way import check_sync_and_storage_rights
 from ..replication.decide import check_jobs
 from ..replication.policy import HA_USES
-from ..replication.read import PARTS
 from ..replication.shortfall import describe_failing_job
 from ..rights import recent_rights, require_privileges
-from ..selector import Selector
-from ..snapshot.collect import SnapshotParts, collect_snapshot
-from ..snapshot.pools import read_layout
 from ..storage import move_disk
 from ..storage.prepare import decide_disks
 from .read import LayoutPlan
 from .request import LayoutRequest
+from .snapshot import partners_of, read_state
 
 _ABOUT_PROTECTION = frozenset(
     kind.id
@@ -94,6 +90,7 @@ class Rehearsal:
 
     :ivar state: the cluster after the steps that have been judged.
     :ivar warnings: what the checks of jobs have to say.
+    :ivar rooms: the room that the guest takes at the start, and after each step.
     :ivar new_replicas: the space that its first copies take.
     """
 
@@ -104,6 +101,7 @@ class Rehearsal:
     steps: list[JudgedStep] = field(default_factory=list)
     findings: list[Finding] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
+    rooms: list[Room] = field(default_factory=list)
     new_replicas: list[ReplicaClaim] = field(default_factory=list)
 
     @property
@@ -125,6 +123,7 @@ class Rehearsal:
         self._require_nodes_online()
         # A job that an interrupted run has made for its migration was never part of the guest's failover.
         start = replace(self.own_state, replication_jobs=tuple(filter(is_of_user, self.own_state.replication_jobs)))
+        self.rooms.append(room_of(self.own_state))
         judges = {
             Operation.MOVE_DISKS: self._move_disks,
             Operation.MIGRATE: self._migrate,
@@ -142,6 +141,7 @@ class Rehearsal:
                 raise
             exposed_s = judged.cost.seconds if is_exposed else judged.exposed_s
             self.steps.append(replace(judged, exposed_s=exposed_s))
+            self.rooms.append(room_of(self.own_state))
         self.findings = [found for found in self.findings if found.id not in _ABOUT_PROTECTION]
         self._judge_end(start, self.own_state)
 
@@ -242,7 +242,7 @@ class Rehearsal:
         self.warnings += decision.warnings
 
         after = state_after_disk_moves(self.own_state, moves)
-        self.state = self._with_pool_layouts(with_guest(self.state, after), step.storage)
+        self.state = with_guest(self.state, after)
         if work.restarts:
             self.state = with_guest_started(self.state, self.guest.vmid)
         # What a thin pool holds is all that a later migration knows of the data in its volumes.
@@ -252,17 +252,6 @@ class Rehearsal:
         copies = cost_of_copies(self.state, self.guest, [job for job in jobs if job.target in step.nodes])
         cost = replace(work.cost, bytes=work.cost.bytes + copies.bytes, seconds=work.cost.seconds + copies.seconds)
         return JudgedStep(step, self.guest.node, cost, exposed_s=copies.seconds if has_failover else 0.0)
-
-    def _with_pool_layouts(self, state: ClusterState, name: str) -> ClusterState:
-        """Return the state with the layouts of a storage's pools. A snapshot only has those that local disks need."""
-        storage, holders = state.storage(name), self.plan.layout.holders
-        if storage is None or storage.type != ZFS:
-            return state
-        rows = list(state.storage_status)
-        for number, row in enumerate(rows):
-            if row.storage == name and row.node in holders and row.active and not row.layout:
-                rows[number] = replace(row, layout=read_layout(self.session, *pool_of(storage, row.node)))
-        return replace(state, storage_status=tuple(rows))
 
     def _look_for_moved_cloudinit(self, node: str) -> None:
         """Note an old volume on a node that has the name which the cloud-init drive gets on its new storage."""
@@ -277,7 +266,7 @@ class Rehearsal:
     def _migrate(self, step: LayoutStep, _has_failover: bool) -> JudgedStep:
         self._look_for_moved_cloudinit(step.nodes[0])
         session, state, guest, seen = self.session, self.state, self.guest, self.plan.seen
-        request, policy = self.request.for_migration(guest.vmid, step, session.connection)
+        request, policy = self.request.for_migration(guest, step, session.connection)
         is_managed = state.managed(guest)
         if is_managed and step.storage:
             raise Invalid(
@@ -288,8 +277,9 @@ class Rehearsal:
         require_privileges(recent_rights(session), uses, f"to migrate {guest.label}", vmid=[guest.vmid])
 
         judge = resolve_placement(policy, seen.guests, seen.nodes).judge
-        guests = tuple(guest if item.vmid == guest.vmid else item for item in seen.guests)
-        around = MoveContext(state, replace(seen, guests=guests), judge=judge, is_only_move=True, is_foreseen=True)
+        around = MoveContext(
+            state, replace(seen, guests=state.guests), judge=judge, is_only_move=True, is_foreseen=True
+        )
         decision = decide_move(session, request, around)
         facts, findings = decision.facts, decision.findings
         if facts is None:
@@ -297,6 +287,8 @@ class Rehearsal:
                 f"Somebody else migrates {guest.label}. Run this again when it has arrived.", guest=guest.vmid
             )
         check_sync_and_storage_rights(session, request, facts)
+        if is_managed and self.request.options["bwlimit"]:
+            self.warnings.append(f"HA migrates {guest.label} without bwlimit. The limit of the datacenter holds.")
         self._refuse_unsure_space(findings)
         self.findings += findings
 
@@ -343,7 +335,7 @@ class Rehearsal:
         for proposal in change.proposals:
             self._refuse(RULE_IS_WRITTEN.judge(RuleChange(proposal.as_rule(), rules, len(state.nodes))))
         # Its partners inherit the rule.
-        self._refuse(list(wrong_choices_by_rules(state, _partners(state, state.guests, guest), rules)))
+        self._refuse(list(wrong_choices_by_rules(state, partners_of(state, state.guests, guest), rules)))
         self.state = replace(state, ha_rules=rules)
         return JudgedStep(step, guest.node, Cost())
 
@@ -354,7 +346,7 @@ def rehearse(session: Session, request: LayoutRequest, plan: LayoutPlan, *, star
     :param starts: whether the guest is off, and is started before the first step.
     :raises MobilityError: the layout is refused.
     """
-    state = _read_state(session, plan)
+    state = read_state(session, [plan])
     rehearsal = Rehearsal(session, request, plan, state=with_guest_started(state, plan.guest.vmid) if starts else state)
     rehearsal.judge()
     return rehearsal
@@ -369,30 +361,6 @@ def drop_interim_findings(error: MobilityError, guest: Guest) -> None:
 
     if findings := error.details.get("findings"):
         error.details["findings"] = [found for found in findings if not is_interim(found)]
-
-
-def _read_state(session: Session, plan: LayoutPlan) -> ClusterState:
-    """Read what the checks of the steps need."""
-    guest, seen = plan.guest, plan.seen
-    vmids = frozenset(item.vmid for item in (guest, *_partners(plan.state, seen.guests, guest)))
-    nodes = sorted(name for name in {guest.node, *plan.layout.holders, *plan.replicas} if seen.node(name))
-    if any(step.action is Operation.MIGRATE for step in plan.steps):
-        state = snapshot_for_moves(session, seen, vmids, nodes, timed=True)
-    else:
-        parts = PARTS | {"ha", "replication"} if guest.hastate else PARTS | {"replication"}
-        wanted = SnapshotParts(parts, Selector(vmids), nodes=frozenset(nodes), space=True)
-        state = collect_snapshot(session, wanted, seen)
-    if state.config(guest.vmid) is None:
-        state = replace(state, guest_configs=(*state.guest_configs, plan.config))
-    others = (job for job in state.replication_jobs if job.guest != guest.vmid)
-    jobs = (*others, *plan.state.replication_jobs)
-    return replace(state, replication_jobs=jobs, start_obstacles=plan.state.start_obstacles)
-
-
-def _partners(state: ClusterState, guests: Collection[Guest], guest: Guest) -> list[Guest]:
-    """Return the other guests that HA keeps together with this one."""
-    sids = partner_groups(state.ha_rules).get(guest.sid, frozenset()) - {guest.sid}
-    return [item for item in guests if item.sid in sids]
 
 
 def _would_survive(state: ClusterState) -> bool:

@@ -6,6 +6,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
+from functools import cache
 from typing import Any
 
 from ...api.connection import Connection
@@ -14,6 +15,8 @@ from ...checks.failover import FAILOVER_LOST
 from ...checks.judge import disk_kinds, move_kinds
 from ...checks.replication import EMPTY
 from ...checks.skipped_disks import SKIPPED
+from ...inputs.layouts import layout_entries, naming_place
+from ...model.cluster.resources import Guest
 from ...planning.layout.steps import LayoutStep, Operation
 from ...planning.layout.wish import FOR_MIGRATION, FOR_MIGRATION_WITH_RULE, Layout, Wish
 from ...planning.placement.policy import Policy
@@ -28,7 +31,7 @@ from ..storage.request import DiskRequest
 class LayoutRequest:
     """The options of ``guest_layout``.
 
-    :ivar options: those that the operations take as they are: ``allow_stop``, ``timeout`` and ``placement``.
+    :ivar options: those that the operations take as they are: such as ``allow_stop`` and ``timeout``.
     """
 
     guest: str
@@ -53,14 +56,25 @@ class LayoutRequest:
             accept=self.accept_in_steps,
         )
 
+    def for_staying_on(self, node: str, connection: Connection) -> tuple[move_request.MoveRequest, Policy]:
+        """Return the request for guests that are on this node already."""
+        return self._for_migration({"target": [node], "bwlimit": None}, connection)
+
     def for_migration(
-        self, vmid: int, step: LayoutStep, connection: Connection
+        self, guest: Guest, step: LayoutStep, connection: Connection
     ) -> tuple[move_request.MoveRequest, Policy]:
-        options = {**self.options, "target": step.nodes, "target_storage": step.storage or None}
+        """HA's migrations take no ``bwlimit``, which then only holds for the guest's disk moves."""
+        bwlimit = None if guest.managed else self.options["bwlimit"]
+        own = {"target": step.nodes, "target_storage": step.storage or None, "bwlimit": bwlimit}
+        request, policy = self._for_migration(own, connection)
+        return replace(request, guest=str(guest.vmid)), policy
+
+    def _for_migration(self, own: Mapping[str, Any], connection: Connection) -> tuple[move_request.MoveRequest, Policy]:
+        options = {**self.options, **own}
         request = move_request.from_options(options, connection)
         policy = parse_move_policy(options, parallel_in_all=True)
         policy = replace(policy, judge=replace(policy.judge, accept=self.accept_in_steps))
-        return replace(request, guest=str(vmid), accept=self.accept_in_steps), policy
+        return replace(request, accept=self.accept_in_steps), policy
 
     def for_jobs(self, vmid: int, node: str, step: LayoutStep, layout: Layout) -> ReplicationRequest:
         """:param node: where the guest is at this step."""
@@ -85,18 +99,60 @@ def from_options(options: Mapping[str, Any]) -> LayoutRequest:
 
     :raises Invalid: an option has a value that cannot be right.
     """
-    names = {name: str(options[name]).strip() for name in ("guest", "node", "storage") if options[name] is not None}
+    names = {name: str(options[name]).strip() for name in ("guest", "node") if options[name] is not None}
     for name, value in names.items():
         if not value:
             raise Invalid(f"{name} is empty. Set it to a {name}{'' if name == 'guest' else ', or omit it'}.")
     replicas = None if options["replicas"] is None else unique_names(options["replicas"])
     if options["replicas"] and not replicas:
         raise Invalid("replicas has an empty name. List the nodes, or ask for no replica with replicas: [].")
-    check_minimum(options, timeout=0)
+    check_minimum(options, timeout=0, bwlimit=0, stop_timeout=1)
     settings = parse_job_settings(options)
     return LayoutRequest(
         names["guest"],
-        Wish(names.get("node"), names.get("storage"), replicas, schedule=settings.schedule, rate=settings.rate),
-        accept=parse_accept(options, [*move_kinds(), *disk_kinds()]),
-        options={name: options[name] for name in ("allow_stop", "timeout", "placement")},
+        Wish(
+            names.get("node"),
+            _parse_storage(options["storage"]),
+            replicas,
+            schedule=settings.schedule,
+            rate=settings.rate,
+        ),
+        accept=parse_accept(options, _known_findings()),
+        options={name: options[name] for name in ("allow_stop", "stop_timeout", "bwlimit", "timeout", "placement")},
     )
+
+
+def requests_of_entries(options: Mapping[str, Any]) -> list[LayoutRequest]:
+    """Return a request for each entry of ``layouts``. The other options are their defaults.
+
+    :raises Invalid: an option has a value that cannot be right.
+    """
+    check_minimum(options, parallel=0)
+    from_options({**options, "guest": "0"})
+    requests = []
+    for guest, entry in layout_entries(options).items():
+        with naming_place(f"layouts: {guest}"):
+            requests.append(from_options({**options, **entry, "guest": guest}))
+    return requests
+
+
+def _parse_storage(value: Any) -> str | dict[str, str] | None:
+    """Return one storage, or one for each named disk."""
+    if value is None:
+        return None
+    if not isinstance(value, Mapping):
+        return _parse_storage_id("storage", value)
+    return {str(key).strip().lower(): _parse_storage_id(f"storage of {key}", name) for key, name in value.items()}
+
+
+def _parse_storage_id(what: str, value: Any) -> str:
+    if value is None or not str(value).strip():
+        raise Invalid(f"{what} is empty. Set it to a storage, or omit it.")
+    if not isinstance(value, str):
+        raise Invalid(f"{what} must be a storage ID, or a dictionary by disk such as {{scsi0: tank}}, not {value}.")
+    return value.strip()
+
+
+@cache
+def _known_findings() -> list[str]:
+    return [*move_kinds(), *disk_kinds()]

@@ -4,9 +4,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import closing
 from dataclasses import dataclass, field, replace
+from itertools import takewhile
 from typing import Any
 
 from ...api import read
@@ -22,9 +23,8 @@ from ...model.state import ClusterState
 from ...model.verdicts.final_state import GuestStart
 from ...planning.layout.outlook import JudgedStep
 from ...planning.layout.steps import LayoutStep, Operation
-from ...planning.layout.wish import Wish, node_rule_of
+from ...planning.layout.wish import Wish
 from ...planning.replication.ha_rules import propose_rules
-from ...planning.replication.replica_set import describe_job
 from ...work.claims import Claims
 from ...work.report import Report, Row
 from ..changes import warnings_of
@@ -32,19 +32,18 @@ from ..executor.migrate import ChosenGuests, migrate
 from ..guest.closing import add_closing_look_to_error, close_run, failed_guest_error
 from ..loans.jobs import give_back_job_loans
 from ..locate import find_guest, read_resources
-from ..move.in_progress import find_move
+from ..move.in_progress import find_move, shows_no_move
 from ..move.owed_drops import make_owed_drops
 from ..replication import job
 from ..replication.ha_rules import read_ha, write_rules
 from ..storage import move_disk
 from ..storage.shutdown import plan_pending_restart
-from .earlier_work import await_moves, find_starting_migration, is_quiet, require_no_unfinished_work
+from .earlier_work import await_moves, describe_unfinished_work, find_starting_migration, is_quiet
 from .read import LayoutPlan, read_plan
 from .rehearsal import Rehearsal, drop_interim_findings, rehearse
 from .request import LayoutRequest
+from .result import Result, guest_result
 from .settle import has_failover, step_back_to_rule, wish_for_now
-
-Result = dict[str, Any]
 
 
 def run(session: Session, request: LayoutRequest, report: Report, *, check: bool = False) -> Result:
@@ -52,7 +51,7 @@ def run(session: Session, request: LayoutRequest, report: Report, *, check: bool
 
     :raises MobilityError: the layout is refused, and nothing was changed; or a step has failed.
     """
-    return _LayoutRun(session, request, report, check=check).result()
+    return LayoutRun(session, request, report, check=check).result()
 
 
 @dataclass(slots=True)
@@ -66,62 +65,108 @@ class _Progress(Report):
 
 
 @dataclass(slots=True)
-class _LayoutRun:
-    """One call of the module.
+class LayoutRun:
+    """The work on one guest.
 
+    :ivar unfinished_work: returns the lines about other work that keeps guests as they are; None to read them.
+    :ivar is_shown: whether the steps have been shown already, with those of other guests.
     :ivar changed: whether an operation has changed something, or in check mode would.
+    :ivar is_to_start: whether the guest is off in check mode, and a run would start it before its steps.
+    :ivar has_begun: whether the first step has been started.
+    :ivar has_lost_failover: whether a failed step has left the guest without its failover, or may have.
     """
 
     session: Session
     request: LayoutRequest
     report: Report
     check: bool
+    unfinished_work: Callable[[], list[str]] | None = None
+    is_shown: bool = False
     changed: bool = False
+    is_to_start: bool = False
+    has_begun: bool = False
+    has_lost_failover: bool = False
     warnings: list[str] = field(default_factory=list)
 
+    def result_with(self, session: Session) -> Result:
+        self.session = session
+        return self.result()
+
     def result(self) -> Result:
-        plan = self._read_plan()
-        failovers = check_failed_over(plan.guest, plan.state.replication_jobs, plan.state.offline)
-        self.session.written.warnings += [f"{found.with_remedy}." for found in failovers]
-        if plan.guest.type == "lxc" and plan.replicas and not self.check:
-            self.warnings += make_owed_drops(self.session)
-        starts = self._is_left_off(plan)
-        if plan.steps or starts:
-            require_no_unfinished_work(self.session, plan.guest)
-            plan = self._finish_earlier_work(plan)
-            starts = self._is_left_off(plan)
-        elif plan.guest.status != "running" and self.request.wish.node:
-            # An interrupted migration may have left it off or paused.
-            self._migrate(plan.guest, LayoutStep(Operation.MIGRATE, (plan.guest.node,)))
-        self._give_back_jobs(plan)
-        if starts:
-            self._move_disks(plan.guest, LayoutStep(Operation.MOVE_DISKS, storage=str(plan.layout.storage)))
-            plan = plan if self.check else self._read_plan()
+        try:
+            return self._reach_layout()
+        except MobilityError:
+            self.session.written.warnings += self.warnings
+            raise
+
+    def _reach_layout(self) -> Result:
+        plan = self.prepare()
         if not plan.steps:
-            self.warnings += warnings_of(list(check_rule_fits_replicas(plan.state)))
-            return self._values(plan, plan.state, [], [])
+            if self.may_be_left_by_migration(plan):
+                self._migrate(plan.guest, LayoutStep(Operation.MIGRATE, (plan.guest.node,)))
+            return self.idle_result(plan)
+        if self.check:
+            rehearsal = rehearse(self.session, self.request, plan, starts=self.is_to_start)
+            self.show(rehearsal)
+            return self.predicted_result(rehearsal)
 
         # The list of guests shows a start or a stop only after some seconds.
-        ran = not self.check and read.is_running(self.session, plan.guest)
-        if self.check:
-            return self._show_and_take(plan, rehearse(self.session, self.request, plan, starts=starts), ran=ran)
+        ran = read.is_running(self.session, plan.guest)
         with closing(Claims(self.session.clock, (node.name for node in plan.seen.nodes))) as claims:
             with claims.turn():
                 rehearsal = rehearse(self.session, self.request, plan, starts=False)
                 claims.add_replicas(plan.guest.vmid, rehearsal.new_replicas)
-            return self._show_and_take(plan, rehearsal, ran=ran)
+            if not self.is_shown:
+                self.show(rehearsal)
+            return self._take_all(plan, rehearsal, ran=ran)
 
-    def _show_and_take(self, plan: LayoutPlan, rehearsal: Rehearsal, *, ran: bool) -> Result:
+    def prepare(self, known: LayoutPlan | None = None) -> LayoutPlan:
+        """Finish what an earlier run has left of this guest, and return its plan.
+
+        :param known: the plan, if the guest was read a moment ago.
+        """
+        plan = known if known is not None and shows_no_move(known.guest) else self._read_plan()
+        failovers = check_failed_over(plan.guest, plan.state.replication_jobs, plan.state.offline)
+        self.warnings += [f"{found.with_remedy}." for found in failovers]
+        if plan.guest.type == "lxc" and plan.replicas and not self.check:
+            self.warnings += make_owed_drops(self.session)
+        starts = self._is_left_off(plan)
+        if plan.steps or starts:
+            self._require_no_unfinished_work(plan.guest)
+            plan = self._finish_earlier_work(plan)
+            starts = self._is_left_off(plan)
+        self._give_back_jobs(plan)
+        if starts:
+            self._move_disks(plan.guest, [_finished_move(plan)])
+            self.is_to_start = self.check
+            plan = plan if self.check else self._read_plan()
+        return plan
+
+    def may_be_left_by_migration(self, plan: LayoutPlan) -> bool:
+        """Return whether an interrupted migration may have left a guest without steps off or paused."""
+        return plan.guest.status != "running" and bool(self.request.wish.node) and not self.is_to_start
+
+    def idle_result(self, plan: LayoutPlan) -> Result:
+        self.warnings += warnings_of(list(check_rule_fits_replicas(plan.state)))
+        return self._values(plan, plan.state, [], [])
+
+    def show(self, rehearsal: Rehearsal) -> None:
         self.report.findings(found.as_dict() for found in rehearsal.findings)
         for judged in rehearsal.steps:
             if judged.changes:
-                self.report.say(f"  {plan.guest.label}  {judged.line}")
-        if self.check:
-            self.changed |= any(judged.changes for judged in rehearsal.steps)
-            self.warnings += rehearsal.warnings
-            self._report_on_jobs(plan, rehearsal.steps)
-            return self._values(plan, rehearsal.own_state, rehearsal.steps, rehearsal.findings)
-        return self._take_all(plan, rehearsal, ran=ran)
+                self.report.say(f"  {rehearsal.guest.label}  {judged.line}")
+
+    def predicted_result(self, rehearsal: Rehearsal) -> Result:
+        self.changed |= any(judged.changes for judged in rehearsal.steps)
+        self.warnings += rehearsal.warnings
+        self._report_on_jobs(rehearsal.plan, rehearsal.steps)
+        return self._values(rehearsal.plan, rehearsal.own_state, rehearsal.steps, rehearsal.findings)
+
+    def _require_no_unfinished_work(self, guest: Guest) -> None:
+        lines = self.unfinished_work() if self.unfinished_work else describe_unfinished_work(self.session)
+        if lines:
+            head = f"{guest.label} is not changed until this work is finished."
+            raise Conflict("\n".join([head, *lines]), guest=guest.vmid)
 
     def _give_back_jobs(self, plan: LayoutPlan) -> None:
         """End what a killed task has borrowed of the guest's jobs. The plan sees them as they are afterwards."""
@@ -158,11 +203,10 @@ class _LayoutRun:
 
     def _is_left_off(self, plan: LayoutPlan) -> bool:
         """Return whether a run has shut the guest down, has moved its disks, and has not started it."""
-        storage = plan.layout.storage
         has_disks_to_move = any(step.storage for step in plan.steps)
-        if storage is None or has_disks_to_move or not self.request.options["allow_stop"]:
+        if not plan.layout.disks or has_disks_to_move or not self.request.options["allow_stop"]:
             return False
-        request = self.request.for_disks(plan.guest.vmid, LayoutStep(Operation.MOVE_DISKS, storage=storage))
+        request = self.request.for_disks(plan.guest.vmid, _finished_move(plan))
         return plan_pending_restart(self.session, plan.guest, plan.config, request) is not None
 
     def _report_on_jobs(self, plan: LayoutPlan, steps: list[JudgedStep]) -> None:
@@ -175,12 +219,15 @@ class _LayoutRun:
     def _take_all(self, plan: LayoutPlan, rehearsal: Rehearsal, *, ran: bool) -> Result:
         """Take the steps. Those of jobs and rules do not look whether the guest runs, so the end does."""
         start = GuestStart(plan.guest, ran=ran, must_last=True)
+        self.has_begun = True
+        later = list(rehearsal.steps)
         try:
-            for number, judged in enumerate(rehearsal.steps):
-                self._take_or_explain(plan, judged, rehearsal.steps[number + 1 :])
+            while later:
+                now = [*takewhile(lambda judged: judged.step.action is Operation.MOVE_DISKS, later)] or later[:1]
+                later = later[len(now) :]
+                self._take_or_explain(plan, now, later)
             state = self._read_end()
         except MobilityError as error:
-            self.session.written.warnings += self.warnings
             # A failed move has looked at the guest itself.
             if "status" not in error.details:
                 add_closing_look_to_error(self.session, error, replace(start, arrived=False))
@@ -194,11 +241,15 @@ class _LayoutRun:
             raise failed_guest_error(end, {**result, **end.facts}, notes)
         return result
 
-    def _take_or_explain(self, plan: LayoutPlan, judged: JudgedStep, later: list[JudgedStep]) -> None:
+    def _take_or_explain(self, plan: LayoutPlan, now: list[JudgedStep], later: list[JudgedStep]) -> None:
+        """:param now: one step, or disk moves that share a shutdown."""
         try:
-            self._take(plan, judged)
+            if now[0].step.action is Operation.MOVE_DISKS:
+                self._move_disks(plan.guest, [judged.step for judged in now])
+            else:
+                self._take(plan, now[0])
         except MobilityError as error:
-            if judged.step.action in (Operation.MOVE_DISKS, Operation.MIGRATE):
+            if now[0].step.moves:
                 self._protect_what_has_moved(plan)
             error.message += self._describe_lost_failover(plan)
             if later:
@@ -229,6 +280,7 @@ class _LayoutRun:
             if has_failover(self._read_as(Wish())):
                 return ""
             verb = "cannot"
+        self.has_lost_failover = True
         return f" HA {verb} recover {start.guest.label} until this task has finished."
 
     def _read_as(self, wish: Wish) -> LayoutPlan:
@@ -236,9 +288,7 @@ class _LayoutRun:
 
     def _take(self, plan: LayoutPlan, judged: JudgedStep) -> None:
         step, guest = judged.step, plan.guest
-        if step.action is Operation.MOVE_DISKS:
-            self._move_disks(guest, step)
-        elif step.action is Operation.MIGRATE:
+        if step.action is Operation.MIGRATE:
             self._migrate(guest, step)
         elif step.action is Operation.SET_RULE:
             self._set_rule(replace(guest, node=judged.node), step)
@@ -246,12 +296,12 @@ class _LayoutRun:
             request = self.request.for_jobs(guest.vmid, judged.node, step, plan.layout)
             self._note(job.run(self.session, request, _Progress(self.report), check=self.check))
 
-    def _move_disks(self, guest: Guest, step: LayoutStep) -> None:
-        request = self.request.for_disks(guest.vmid, step)
-        self._note(move_disk.run(self.session, request, _Progress(self.report), check=self.check))
+    def _move_disks(self, guest: Guest, steps: Sequence[LayoutStep]) -> None:
+        for request in (self.request.for_disks(guest.vmid, step) for step in steps):
+            self._note(move_disk.run(self.session, request, _Progress(self.report), check=self.check))
 
     def _migrate(self, guest: Guest, step: LayoutStep) -> None:
-        request, policy = self.request.for_migration(guest.vmid, step, self.session.connection)
+        request, policy = self.request.for_migration(guest, step, self.session.connection)
         one = ChosenGuests([request.guest], names_one_guest=True)
         self._note(migrate(self.session, one, request, policy, _Progress(self.report), check=self.check, wait=True))
 
@@ -287,38 +337,13 @@ class _LayoutRun:
         return end.state
 
     def _values(self, plan: LayoutPlan, end: ClusterState, steps: list[JudgedStep], findings: list[Finding]) -> Result:
-        changing = [judged for judged in steps if judged.changes]
-        guest = plan.guest
         self.warnings += describe_unused_replicas(end)
-        return {
-            "changed": self.changed,
-            "guest": {"vmid": guest.vmid, "type": guest.type, "name": guest.name},
-            **_describe(end),
-            "steps": [judged.as_dict() for judged in changing],
-            "findings": [found.as_dict() for found in findings],
-            "warnings": list(dict.fromkeys(self.warnings)),
-            "diff": {
-                "before": _describe_with_jobs(plan.state),
-                "after": _describe_with_jobs(end),
-                "prepared": "\n".join(judged.line for judged in changing),
-            },
-        }
+        warnings = list(dict.fromkeys(self.warnings))
+        return guest_result(plan.state, end, steps, findings) | {"changed": self.changed, "warnings": warnings}
 
 
-def _describe(state: ClusterState) -> Result:
-    """Return the layout that the one guest of a state has."""
-    (guest,), (config,) = state.guests, state.guest_configs
-    rule = node_rule_of(state, guest)
-    return {
-        "node": guest.node,
-        "disks": {disk.key: disk.storage for disk in config.disks if disk.attached and disk.storage},
-        "replicas": sorted(state.replicas_of(guest)),
-        "ha_nodes": sorted(rule.nodes) if rule is not None and rule.positive else [],
-    }
-
-
-def _describe_with_jobs(state: ClusterState) -> Result:
-    """Return that layout with the settings of the job for each replica."""
-    layout = _describe(state)
-    jobs = {job.target: describe_job(job) for job in state.replication_jobs}
-    return layout | {"replicas": {node: jobs[node] for node in layout["replicas"]}}
+def _finished_move(plan: LayoutPlan) -> LayoutStep:
+    """Return a step for disks that have their storage. It only starts a guest that was left off."""
+    disks = plan.layout.disks
+    storage = next(iter(disks.values()))
+    return LayoutStep(Operation.MOVE_DISKS, storage=storage, disks=tuple(key for key in disks if disks[key] == storage))

@@ -53,11 +53,17 @@ class FirstCopies:
 
 
 def count_first_copies(
-    session: Session, resources: Resources, state: ClusterState, plans: Sequence[GuestPlan]
+    session: Session,
+    resources: Resources,
+    state: ClusterState,
+    plans: Sequence[GuestPlan],
+    *,
+    is_foreseen: bool = False,
 ) -> FirstCopies:
     """Read what comes before the first copies of these plans.
 
     :param state: the snapshot that ``read_disks`` has returned.
+    :param is_foreseen: whether it is a prediction, whose free space differs from that of the pools now.
     """
     found = FirstCopies(state)
     new = group_by_key((target, plan.guest) for plan in plans for target in plan.first_copies if plan.online(target))
@@ -71,7 +77,7 @@ def count_first_copies(
         # Their volumes grow.
         session.zvols.clear()
 
-    reading = _Reading(session, found, guests=guests, unread=unread)
+    reading = _Reading(session, found, guests=guests, unread=unread, is_foreseen=is_foreseen)
     for target, own in new.items():
         if any(job.target == target for job in jobs):
             _count_on_target(reading, state, target, own, coming)
@@ -149,6 +155,7 @@ class _Reading:
     found: FirstCopies
     guests: dict[int, Guest]
     unread: Sequence[ReplicationJob]
+    is_foreseen: bool = False
     _lists: dict[tuple[str, str], dict[int | None, list[VolumeCopy]]] = field(default_factory=dict)
 
     def count(
@@ -156,7 +163,7 @@ class _Reading:
     ) -> None:
         """Note what the jobs will bring to one pool, which has these storages, before the guests in ``own``."""
         # A copy may have ended between the snapshot and the reading of the jobs.
-        arrived = max(0, pool.avail - self._read_free(pool))
+        arrived = 0 if self.is_foreseen else max(0, pool.avail - self._read_free(pool))
         meanwhile = SpaceNeed.between(arrived, arrived, arrived)
         needs = {job: self._worst_need(job, pool, storages) for job in jobs}
 

@@ -19,7 +19,7 @@ from ..placement.estimate import Rates
 from ..replication.replica_set import JobChange, describe_job
 from .steps import LayoutStep, Operation
 
-_UNTIL_A_RUN_S = 60.0
+UNTIL_A_RUN_S = 60.0
 """Runs of jobs start at full minutes."""
 
 
@@ -98,4 +98,4 @@ def cost_of_copies(state: ClusterState, guest: Guest, jobs: Sequence[Replication
     size = sum(config.used.get(disk.key, disk.size or 0) for disk in replicated_disks(state, guest.vmid))
     link = Rates.of(state, Thresholds()).rate
     seconds = sum(size / min(link, job.rate * 1e6 if job.rate else link) for job in jobs)
-    return Cost(size * len(jobs), _UNTIL_A_RUN_S + seconds)
+    return Cost(size * len(jobs), UNTIL_A_RUN_S + seconds)

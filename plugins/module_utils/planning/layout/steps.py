@@ -21,7 +21,7 @@ from ...model.storage.storage_types import ZFS
 from ...model.storage.storages import Storage
 from ...model.verdicts.protection import why_no_start
 from ..replication.failover import Copies, plan_failover
-from .wish import Layout, node_rule_of
+from .wish import Layout, node_rule_of, storages_by_disk
 
 
 class Operation(enum.Enum):
@@ -38,7 +38,7 @@ class LayoutStep:
 
     :ivar nodes: the target of a migration, the targets of the jobs that run or go, or the nodes of the HA rule. A rule
         without nodes is dropped.
-    :ivar storage: where the disks go. For a migration, it is empty unless the local disks change their storage.
+    :ivar storage: where the disks go. For a migration, it is ``target_storage``, or empty.
     :ivar disks: the keys of the disks that are moved.
     :ivar retries: whether the jobs have failed, and have to show that they work before anything depends on them.
     """
@@ -48,6 +48,10 @@ class LayoutStep:
     storage: str = ""
     disks: tuple[str, ...] = ()
     retries: bool = False
+
+    @property
+    def moves(self) -> bool:
+        return self.action in (Operation.MOVE_DISKS, Operation.MIGRATE)
 
 
 def plan_steps(
@@ -85,10 +89,10 @@ class _Order:
         self.steps: list[LayoutStep] = []
         self.state = state
         self.layout = layout
-        self.target = state.storage(layout.storage or "")
         self.vmid = guest.vmid
         self.node = guest.node
-        self.disks = {disk.key: disk.storage for disk in config.disks if disk.attached and disk.storage is not None}
+        self.disks = storages_by_disk(config)
+        self.unreplicated = {disk.key for disk in config.disks if not config.replicates(disk)}
         self._note_jobs(guest, proven)
         self._note_rule(guest)
 
@@ -120,7 +124,13 @@ class _Order:
     @property
     def moving(self) -> tuple[str, ...]:
         """The disks that have yet to move."""
-        return tuple(key for key, storage in self.disks.items() if self.layout.storage not in (None, storage))
+        return tuple(key for key, storage in self.disks.items() if self.layout.disks.get(key, storage) != storage)
+
+    @property
+    def targets(self) -> list[Storage]:
+        """The storages to which they move. Shared ones come first, because they cost no failover."""
+        names = dict.fromkeys(self.layout.disks[key] for key in self.moving)
+        return sorted(filter(None, map(self.state.storage, names)), key=lambda storage: not storage.shared)
 
     @property
     def resting(self) -> set[str]:
@@ -130,7 +140,7 @@ class _Order:
     @property
     def migrates_first(self) -> bool:
         """Shared disks migrate for free, and a storage of the new node alone can only be reached from there."""
-        return not self.local or (self.target is not None and not self.target.on(self.node))
+        return not self.local or not all(target.on(self.node) for target in self.targets)
 
     # ------------------------------------------------ the phases
 
@@ -141,24 +151,27 @@ class _Order:
             self._replicate(failing, retries=True)
 
     def move_disks(self) -> None:
-        keys, target = self.moving, self.target
-        if not keys or target is None:
-            return
-        if not target.shared:
-            kept = self._jobs_to_keep_on(target)
+        """Disks that go to several storages get a step for each. These follow each other, and need one shutdown."""
+        targets = self.targets
+        local = [target for target in targets if not target.shared]
+        if local:
+            kept = self._jobs_to_keep_on(local)
             if self.local:
                 # Only a job that runs copies the moved disks, and deletes the old ones from its replica.
                 self._replicate((kept & self.disabled) - self.resting)
             self._remove(self.jobs - kept)
-        if self.layout.replicas and not self.local:
+        if targets and self.layout.replicas and not self.local:
             # Nobody may be there to do this once the first disk has moved.
             self.copied.clear()
             self._restrict()
-        copying = set() if target.shared else self.jobs - self.disabled
-        self.steps.append(LayoutStep(Operation.MOVE_DISKS, _sorted(copying), storage=target.id, disks=keys))
-        self.disks |= dict.fromkeys(keys, target.id)
-        self.sound = copying
-        self.copied |= copying
+        for target in targets:
+            keys = tuple(key for key in self.moving if self.layout.disks[key] == target.id)
+            copying = set() if target.shared else self.jobs - self.disabled
+            self.steps.append(LayoutStep(Operation.MOVE_DISKS, _sorted(copying), storage=target.id, disks=keys))
+            self.disks |= dict.fromkeys(keys, target.id)
+            if not (target.shared and self.local):
+                self.sound = copying
+            self.copied |= copying
 
     def migrate(self) -> None:
         node = self.layout.node
@@ -168,10 +181,8 @@ class _Order:
         if not self.local:
             self._leave_shared()
         elif self.moving and not all(storage.on(node) for storage in self.local):
-            mapped = str(self.layout.storage)
             self._remove(self.jobs)
-            local = {storage.id for storage in self.local}
-            self.disks = {key: mapped if storage in local else storage for key, storage in self.disks.items()}
+            mapped = self._map_storages()
         elif self._migrates_to_a_replica():
             # Two runs of one job can drop the last snapshot that a disabled one has in common with its replica.
             self._replicate((({node} - self.sound) | (self.disabled & self.layout.holders)) - self.resting)
@@ -200,11 +211,22 @@ class _Order:
 
     # ------------------------------------------------ their parts
 
-    def _jobs_to_keep_on(self, storage: Storage) -> set[str]:
+    def _map_storages(self) -> str:
+        """Let a migration take the local disks to their new storages, and return its ``target_storage``."""
+        local = {storage.id for storage in self.local}
+        sources = {self.disks[key]: self.layout.disks[key] for key in self.moving if self.disks[key] in local}
+        self.disks = {key: sources.get(storage, storage) for key, storage in self.disks.items()}
+        if sources.keys() == local and len(set(sources.values())) == 1:
+            return sources.popitem()[1]
+        return ",".join(f"{source}:{target}" for source, target in sources.items())
+
+    def _jobs_to_keep_on(self, targets: Iterable[Storage]) -> set[str]:
         """Return the jobs that copy the moved disks. Unwanted ones only stay while the guest has no other replica."""
-        if not self.layout.replicas or storage.type != ZFS:
+        copied_to = {self.layout.disks[key] for key in self.moving if key not in self.unreplicated}
+        storages = [storage for storage in targets if storage.id in copied_to]
+        if not self.layout.replicas or any(storage.type != ZFS for storage in storages):
             return set()
-        able = {name for name in self.jobs if storage.on(name) and name not in self.state.offline}
+        able = {name for name in self.jobs - self.state.offline if all(storage.on(name) for storage in storages)}
         wanted = self.jobs & self.layout.holders
         return wanted if wanted & self.sound else wanted | (able & self.sound)
 

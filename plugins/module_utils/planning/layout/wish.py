@@ -4,9 +4,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from ...model.cluster.resources import Guest
+from ...model.guests.guest_config import GuestConfig
 from ...model.ha.ha_config import NODES, HaRule, our_rules
 from ...model.replication.jobs import ReplicationJob
 from ...model.state import ClusterState
@@ -23,7 +25,7 @@ class Wish:
     """The options of ``guest_layout``. None leaves something as it is."""
 
     node: str | None = None
-    storage: str | None = None
+    storage: str | Mapping[str, str] | None = None
     replicas: tuple[str, ...] | None = None
     schedule: str | None = None
     rate: float | None = None
@@ -33,14 +35,14 @@ class Wish:
 class Layout:
     """The end that a wish describes.
 
-    :ivar storage: the storage of all disks; None if they stay.
+    :ivar disks: the storage of each disk for which the user has named one.
     :ivar replicas: the other nodes that keep a copy.
     :ivar names_replicas: whether the user has named them. Otherwise no job is enabled, and no HA rule is created.
     :ivar had_rule: whether the guest has our HA rule, or had it when an interrupted run began.
     """
 
     node: str
-    storage: str | None = None
+    disks: Mapping[str, str] = field(default_factory=dict)
     replicas: frozenset[str] = frozenset()
     names_replicas: bool = False
     had_rule: bool = False
@@ -54,7 +56,7 @@ class Layout:
 
 def layout_of(wish: Wish, state: ClusterState, guest: Guest) -> Layout:
     """Return the end of a wish. Replicas that are left out stay, and swap places with a guest that migrates to one."""
-    node = wish.node or guest.node
+    node, disks = wish.node or guest.node, _named_disks(wish, state.guest_configs[0])
     jobs = state.jobs_of(guest.vmid)
     by_later_target = {job.moved(node).target: job for job in jobs if is_of_user(job)}
     replicas = frozenset(by_later_target if wish.replicas is None else wish.replicas) - {node}
@@ -65,9 +67,20 @@ def layout_of(wish: Wish, state: ClusterState, guest: Guest) -> Layout:
         models[node] = models[guest.node]
     settings = Settings(wish.schedule, rate=wish.rate, enabled=None if wish.replicas is None else True, models=models)
     if wish.replicas is not None:
-        return Layout(node, wish.storage, replicas, names_replicas=True, settings=settings)
+        return Layout(node, disks, replicas, names_replicas=True, settings=settings)
     had_rule = guest.sid in our_rules(state.ha_rules) or any(job.comment == FOR_MIGRATION_WITH_RULE for job in jobs)
-    return Layout(node, wish.storage, replicas, had_rule=had_rule, settings=settings)
+    return Layout(node, disks, replicas, had_rule=had_rule, settings=settings)
+
+
+def _named_disks(wish: Wish, config: GuestConfig) -> Mapping[str, str]:
+    if isinstance(wish.storage, str):
+        return dict.fromkeys(storages_by_disk(config), wish.storage)
+    return wish.storage or {}
+
+
+def storages_by_disk(config: GuestConfig) -> dict[str, str]:
+    """Return the storage of each disk that a layout can move."""
+    return {disk.key: disk.storage for disk in config.disks if disk.attached and disk.storage is not None}
 
 
 def node_rule_of(state: ClusterState, guest: Guest) -> HaRule | None:

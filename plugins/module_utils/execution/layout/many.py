@@ -1,0 +1,216 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""``guest_layout`` for several guests: one plan, and then the run of each guest, side by side where that is safe.
+
+When its turn comes, a guest is read and rehearsed again. So a plan that time has overtaken can only refuse it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from functools import cache, partial
+
+from ...api.errors import Blocked, Invalid, MobilityError
+from ...api.session import Session
+from ...checks.corosync_link import exposed_nodes
+from ...common.grouped import group_by_key
+from ...common.quantity import format_count, format_duration, join_with_and
+from ...model.moves.state_after import with_guest_started
+from ...planning.layout.steps import Operation
+from ...planning.layout.turns import Turn, expected_ends, next_turns, plan_turns
+from ...work.engine import WorkGroup
+from ...work.report import Report
+from ...work.steps import StepRunner, Steps
+from ...work.threads import as_steps
+from ..executor.migrate import ChosenGuests, migrate
+from ..locate import read_resources
+from .earlier_work import describe_unfinished_work
+from .order import Order, Wanted
+from .read import LayoutPlan, read_plans
+from .rehearsal import Rehearsal
+from .request import LayoutRequest
+from .result import Result, describe_totals, joined, many_result, totals
+from .run import LayoutRun
+from .snapshot import partners_of, read_state
+
+
+def run_many(
+    session: Session, requests: Sequence[LayoutRequest], parallel: int, report: Report, *, check: bool = False
+) -> Result:
+    """Give each guest its layout, and return the module's result.
+
+    :param parallel: the most guests that migrate or move disks at a time; 0 for no limit.
+    :raises Invalid: two requests mean one guest. Nothing was changed.
+    """
+    unfinished = cache(partial(describe_unfinished_work, session))
+    runs = {item.guest: LayoutRun(session, item, report, check, unfinished_work=unfinished) for item in requests}
+    return _ManyRun(session, report, check, parallel, runs).result()
+
+
+@dataclass(slots=True)
+class _ManyRun:
+    """One call of the module. Guests go by the names that the user has given.
+
+    :ivar runs: what finishes the earlier work of each guest, and tells its plan.
+    :ivar rows: the result of each guest.
+    :ivar unfinished: the turns that have failed or were left out.
+    :ivar exposed: a guest that a failure has left without its failover.
+    """
+
+    session: Session
+    report: Report
+    check: bool
+    parallel: int
+    runs: Mapping[str, LayoutRun]
+    rows: dict[str, Result] = field(default_factory=dict)
+    labels: dict[str, str] = field(default_factory=dict)
+    unfinished: set[Turn] = field(default_factory=set)
+    exposed: str = ""
+
+    def result(self) -> Result:
+        turns = self._plan(self._prepare(self._read()))
+        ends = expected_ends(list(turns), self.parallel)
+        total = totals([judged for turn in turns for judged in turn.steps], max(ends, default=0))
+        if changing := {turn.vmid for turn in turns if any(judged.changes for judged in turn.steps)}:
+            self.report.say(f"  {describe_totals(len(changing), total)}")
+        if not self.check:
+            self._take(turns, ends)
+        return many_result({name: self.rows[name] for name in self.runs}, self.labels, total)
+
+    # ------------------------------------------------ the plan
+
+    def _read(self) -> dict[str, LayoutPlan]:
+        wishes = {name: run.request.wish for name, run in self.runs.items()}
+        plans, errors = read_plans(self.session, read_resources(self.session), wishes)
+        for name, error in errors.items():
+            self._fail(name, error)
+        return plans
+
+    def _prepare(self, plans: Mapping[str, LayoutPlan]) -> list[Wanted]:
+        """Finish earlier work, and return the guests that have steps to take."""
+        self.labels |= {name: plan.guest.label for name, plan in plans.items()}
+        listed = {plan.guest.vmid: plan for plan in plans.values()}
+        wanted, resting = [], []
+        for name, known in plans.items():
+            run = self.runs[name]
+            with self._failing_alone(name):
+                _require_partners_listed(known, listed)
+                plan = run.prepare(known)
+                if plan.steps:
+                    wanted.append(Wanted(run.request, plan))
+                else:
+                    self.rows[name] = run.idle_result(plan)
+                    resting += [(plan.guest.node, name)] if run.may_be_left_by_migration(plan) else []
+        for node, names in group_by_key(resting).items():
+            self._finish_migrations(node, names)
+        # Those that only lack jobs go first. An interrupted run may have left them without failover.
+        return sorted(wanted, key=lambda item: any(step.moves for step in item.plan.steps))
+
+    def _finish_migrations(self, node: str, names: Sequence[str]) -> None:
+        """Have ``migrate`` start or resume those of a node's resting guests that an interrupted migration has left."""
+        request, policy = self.runs[names[0]].request.for_staying_on(node, self.session.connection)
+        result = migrate(self.session, ChosenGuests(names), request, policy, self.report, check=self.check, wait=True)
+        self.session.written.warnings += result["warnings"]
+        for name, row in zip(names, result["guests"], strict=True):
+            self.rows[name]["changed"] |= row["changed"]
+            if row.get("failed"):
+                self.rows[name] |= {key: row[key] for key in ("failed", "msg", "failure")}
+
+    def _plan(self, wanted: Sequence[Wanted]) -> dict[Turn, Rehearsal]:
+        """Find the order, and show the steps. In check mode, note the result of each guest."""
+        if not wanted:
+            return {}
+        state = read_state(self.session, [item.plan for item in wanted])
+        for item in (item for item in wanted if self.runs[item.request.guest].is_to_start):
+            state = with_guest_started(state, item.plan.guest.vmid)
+        order = Order(self.session, state).with_all(wanted)
+        for name, error in order.refused.items():
+            self._fail(name, error)
+        for rehearsal in order.rehearsals:
+            name = rehearsal.request.guest
+            self.runs[name].show(rehearsal)
+            if self.check:
+                with self._failing_alone(name):
+                    self._note(name, self.runs[name].predicted_result(rehearsal))
+        nodes = [node.name for node in state.nodes]
+        narrow = exposed_nodes(state, nodes) if state.options is not None and state.knows("node_facts") else nodes
+        turns = plan_turns(((item.guest.vmid, item.steps, item.rooms) for item in order.rehearsals), narrow)
+        return dict(zip(turns, order.rehearsals, strict=True))
+
+    # ------------------------------------------------ the run
+
+    def _take(self, turns: Mapping[Turn, Rehearsal], ends: Sequence[float]) -> None:
+        left, group = dict(turns), WorkGroup[Turn, StepRunner](self.session.clock)
+        try:
+            while left:
+                for turn in list(next_turns(left, group.items, self.parallel)):
+                    group.add(turn, StepRunner(self._steps_of(turn, turns[turn])))
+                self.session.clock.sleep(group.pause(0.0))
+                ended = [turn for turn, _runner, _error in group.poll()]
+                for turn in ended:
+                    del left[turn]
+                if ended and left:
+                    self._show_progress(turns, left, ends[-1] - ends[len(turns) - len(left) - 1])
+        finally:
+            for runner in group.items.values():
+                runner.steps.close()
+
+    def _show_progress(self, turns: Mapping[Turn, Rehearsal], left: Mapping[Turn, Rehearsal], seconds: float) -> None:
+        guests = {turn.vmid for turn in turns}
+        done = guests - {turn.vmid for turn in (*left, *self.unfinished)}
+        self.report.say(
+            f"  {len(done)} of {format_count(len(guests), 'guest')} done, about {format_duration(seconds)} left"
+        )
+
+    def _steps_of(self, turn: Turn, rehearsal: Rehearsal) -> Steps:
+        name = rehearsal.request.guest
+        run = LayoutRun(self.session, rehearsal.request, self.report, check=False, is_shown=True)
+        if self.rows.get(name, {}).get("failed"):
+            self.unfinished.add(turn)
+            return
+        try:
+            self._require_free_to_begin(turn, self.labels[name])
+            self._note(name, (yield from as_steps(self.session, run.result_with)))
+        except MobilityError as error:
+            self.unfinished.add(turn)
+            if run.has_lost_failover:
+                self.exposed = self.labels[name]
+            if name in self.rows and not run.has_begun:
+                error.message += f" It has made room for other guests, and waits on {self.rows[name]['node']}."
+            self._fail(name, error, changed=run.has_begun)
+
+    def _require_free_to_begin(self, turn: Turn, label: str) -> None:
+        """What has cost one guest its failover may stop the next one at the same step."""
+        if turn.exposes and self.exposed:
+            raise Blocked(f"{label} was left as it is, because {self.exposed} has lost its failover in this task.")
+
+    # ------------------------------------------------ results
+
+    @contextmanager
+    def _failing_alone(self, name: str) -> Iterator[None]:
+        try:
+            yield
+        except MobilityError as error:
+            self._fail(name, error)
+
+    def _note(self, name: str, result: Result) -> None:
+        result["changed"] |= self.runs[name].changed
+        self.rows[name] = joined(self.rows[name], result) if "diff" in self.rows.get(name, ()) else result
+
+    def _fail(self, name: str, error: MobilityError, *, changed: bool = False) -> None:
+        failure, row, run = error.failure(), self.rows.get(name, {}), self.runs[name]
+        changed = changed or run.changed or row.get("changed", False)
+        found = {"failed": True, "changed": changed, "msg": error.message, "findings": failure.pop("findings", [])}
+        self.rows[name] = {"warnings": run.warnings} | row | found | {"failure": failure}
+
+
+def _require_partners_listed(plan: LayoutPlan, listed: Mapping[int, LayoutPlan]) -> None:
+    """Refuse a migration in which HA takes a guest along that is not listed, or that belongs on another node."""
+    if not any(step.action is Operation.MIGRATE for step in plan.steps):
+        return
+    partners = partners_of(plan.state, plan.seen.guests, plan.guest)
+    node = plan.layout.node
+    if others := [item.label for item in partners if item.vmid not in listed or listed[item.vmid].layout.node != node]:
+        raise Invalid(f"HA keeps {plan.guest.label} together with {join_with_and(others)}. Give them all node: {node}.")
