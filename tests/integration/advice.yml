@@ -271,6 +271,7 @@ planning/loans/kinds.py:
   ha-manager status: looks
   pvesh set --crs: upgrade/test_ha_guests_that_stay::test_status_names_what_stays_borrowed_until_its_commands_have_run
   pvesr enable: like reports/test_advice_data::test_a_job_that_an_abandoned_recovery_leaves_disabled
+  pvesr update --delete: storage/test_long_copies::test_status_names_the_rate_of_a_killed_task_with_a_command_that_works
   qm|pct set: reports/test_advice_nodes::test_all_that_an_abandoned_upgrade_still_holds
 execution/recovery/parked.py:
   ha-manager status: looks

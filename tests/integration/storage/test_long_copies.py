@@ -106,9 +106,9 @@ def test_an_awaited_replica_borrows_the_safe_rate(module, options):
 )
 def test_other_jobs_keep_their_rate(cluster, guest, own):
     lab = start(guest, **cluster)
-    rates = watch(lab, lambda: rate(lab) or None)
+    seen = watch(lab, lambda: rate(lab) or None)
     moves(lab)
-    assert set(rates) == {own}
+    assert set(seen) == {own}
 
 
 def test_without_the_speed_of_the_link_the_task_warns():
@@ -143,3 +143,52 @@ def test_a_rate_that_the_user_sets_after_the_kill_stays():
     lab.put("/cluster/replication/100-0", {"rate": 50})
     task(lab, TASKS[0][0], **TASKS[0][1])
     assert rate(lab) == 50
+
+
+FIRST_COPIES = [
+    ("replication_job", {"guest": "100", "replicas": ["pve1", "pve2", "pve3"], "wait_for_sync": True}),
+    ("replication_job", {"guest": "100", "replicas": ["pve1", "pve3"]}),
+    ("guest_layout", {"guest": "100", "replicas": ["pve2", "pve3"]}),
+    ("guest_layout", {"guest": "100", "node": "pve3"}),
+]
+
+
+def rates(lab):
+    return [job.rate for job in jobs(lab.cluster).values() if job.rate]
+
+
+@pytest.mark.parametrize(("module", "options"), FIRST_COPIES)
+def test_an_awaited_first_copy_leaves_corosync_room(module, options):
+    limited, free = start(MANAGED, "*/15", **ONE_LINK), start(MANAGED, "*/15", **ONE_LINK)
+    of_limited, of_free = Watch(limited), Watch(free)
+    accept = ["ha-failover-lost"]
+    result = succeeds(limited, module, accept=accept, **options)
+    succeeds(free, module, accept=[*accept, "corosync-flooded"], **options)
+    assert of_limited.full_s < 60 < of_free.full_s
+    assert limited.now < 1.6 * free.now
+    assert rates(limited) == [] and not any(row["rate"] for row in result.get("jobs", ()))
+
+
+@pytest.mark.parametrize(("module", "options"), FIRST_COPIES)
+def test_the_rate_of_a_new_job_goes_after_a_kill(module, options):
+    lab, options = start(MANAGED, "*/15", **ONE_LINK), options | {"accept": ["ha-failover-lost"]}
+    kill(lab, lambda: task(lab, module, **options), lambda _method, _path: rates(lab))
+    link = Watch(lab)
+    succeeds(lab, module, **options)
+    assert link.full_s < 60 and rates(lab) == []
+
+
+@pytest.mark.parametrize("options", [{"rate": 0, "wait_for_sync": True}, {}], ids=["no limit", "not awaited"])
+def test_other_new_jobs_get_no_rate(options):
+    lab = start(MANAGED, **ONE_LINK)
+    seen = watch(lab, lambda: rates(lab))
+    succeeds(lab, "replication_job", guest="100", target="pve3", **options)
+    lab.advance(120)
+    assert seen and not any(seen)
+
+
+@pytest.mark.parametrize(("module", "options"), [FIRST_COPIES[0], FIRST_COPIES[2]])
+def test_an_unset_timeout_grows_by_a_first_copy(module, options):
+    lab = in_large_steps(start(MANAGED, **WITH_HA))
+    succeeds(lab, module, rate=8, **options)
+    assert lab.now > 5000

@@ -21,8 +21,8 @@ from ...work.report import Report
 from ..common_options import parse_accept
 from ..guest.closing import close_run
 from ..move.policy import parse_move_policy, resolve_placement
-from ..move.request import DEFAULT_TIMEOUT_S
 from ..rights import read_rights, require_privileges
+from ..time_limit import DEFAULT_TIMEOUT_S
 from . import consent
 from .compare import cluster_row, compared_items, verdict, warnings_about
 from .debts import KIND

@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any
@@ -22,6 +22,7 @@ from ...model.verdicts.final_state import GuestStart
 from ...planning.drift.found import PLACEMENT
 from ...planning.drift.ha_placement import describe_ha_rule, ha_rules_concerning
 from ...planning.drift.placement import rule_holds
+from ...planning.placement.cost import Cost
 from ...planning.placement.moves import MoveBuilder
 from ...planning.placement.plan import Plan
 from ...planning.placement.refusal import plan_refusal_message
@@ -31,8 +32,8 @@ from ..drain import drain
 from ..drain.record import default_journal
 from ..drain.request import from_options
 from ..locate import read_resources
+from ..move.adopted_cost import read_cost
 from ..move.in_progress import find_move
-from ..move.limited_time import time_for_adopted
 from ..move.policy import WHOLE, resolve_placement
 from ..rights import read_rights, require_privileges
 from ..snapshot.collect import EVERYTHING, SnapshotParts
@@ -52,12 +53,16 @@ def await_moves(run: ApplyRun) -> bool:
 
     if not vmids or no_guest_is_moving():
         return False
-    clock, what = run.session.clock, "guests that are migrating"
-    if not wait(no_guest_is_moving, clock, run.deadline, 5.0, what) and run.options.get("has_default_timeout"):
-        guests = read_resources(run.session).guests
-        moves = (find_move(run.session, guest)[1] for guest in guests if is_moving(guest))
-        extra_s = max((time_for_adopted(run.session, moving, guests) for moving in moves if moving), default=0.0)
-        wait(no_guest_is_moving, clock, clock.monotonic() + extra_s, 5.0, what)
+    session, clock = run.session, run.session.clock
+
+    def wait_until(until: float | None) -> bool:
+        return bool(wait(no_guest_is_moving, clock, until, 5.0, "guests that are migrating"))
+
+    def find_copies() -> dict[Hashable, Cost]:
+        moves = (find_move(session, guest)[1] for guest in read_resources(session).guests if is_moving(guest))
+        return {moving.guest.vmid: read_cost(session, moving) for moving in moves if moving}
+
+    run.time_limit().wait(clock, clock.monotonic(), wait_until, find_copies)
     return True
 
 

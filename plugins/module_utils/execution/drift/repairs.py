@@ -77,7 +77,7 @@ class RepairSteps:
                 possible.append(repair)
         clear_old_volumes(run.session, possible, run)
         ids = [repair.replica.job.id for repair in possible]
-        verdicts = run_jobs(run.session, ids, run.deadline, run)
+        verdicts = run_jobs(run.session, ids, run.time_limit(), run)
         for job_id in ids:
             gone = "Its job was removed meanwhile. Run this again."
             problems[job_id] = why_not_repaired(verdicts[job_id]) if job_id in verdicts else gone

@@ -23,6 +23,7 @@ from ...work.record import Lease, Records
 from ...work.report import Report, Row
 from ..guest.debts import review_own_record
 from ..guest.proofs import Proofs
+from ..time_limit import TimeLimit
 from .debts import KIND
 from .resolve import Comparison
 
@@ -138,8 +139,12 @@ class ApplyRun(Report):
 
     @property
     def deadline(self) -> float | None:
-        """The clock time at which a step that starts now times out; None without a timeout."""
+        """The clock time at which a wait without a copy that starts now times out; None without a timeout."""
         return self.session.clock.monotonic() + self.options["timeout"] if self.options["timeout"] else None
+
+    def time_limit(self) -> TimeLimit:
+        """Return the time of a wait for copies."""
+        return TimeLimit(self.options["timeout"], bool(self.options.get("has_default_timeout")))
 
     def require_lease(self) -> Lease:
         """Acquire the record if needed, check that this run still owns it, and return its lease.

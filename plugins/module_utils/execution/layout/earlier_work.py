@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Hashable
 from functools import partial
 
 from ...api import read
@@ -11,10 +12,13 @@ from ...api.errors import TimedOut
 from ...api.session import Session
 from ...api.task_list import DISK_MOVES, HA_MOVE_REQUEST, guest_history
 from ...model.cluster.resources import Guest
+from ...planning.placement.cost import Cost, cost_of_copy
 from ...work.engine import wait
 from .. import status
 from ..move.handle import MoveHandle
 from ..move.in_progress import find_ha_move, find_move_in_tasks, move_tasks_on_other_nodes
+from ..storage.facts import read_copy_limit
+from ..time_limit import TimeLimit
 
 POLL_S = 3.0
 
@@ -38,15 +42,22 @@ def is_quiet(session: Session, guest: Guest) -> bool:
     return not own.running() and not any(move_tasks_on_other_nodes(session, guest))
 
 
-def await_moves(session: Session, guest: Guest, timeout: float) -> bool:
+def await_moves(session: Session, guest: Guest, limit: TimeLimit) -> bool:
     """Wait for a disk move, a request to HA, or the end of a migration to this node. Return whether there was one.
 
-    :param timeout: the time limit in seconds; 0 for none.
     :raises TimedOut: the task has not ended in time.
     """
     if is_quiet(session, guest):
         return False
-    until = session.clock.monotonic() + timeout if timeout else None
-    if not wait(partial(is_quiet, session, guest), session.clock, until, POLL_S, f"the move of {guest.label} to end"):
-        raise TimedOut(f"An earlier move of {guest.label} did not end within {timeout:g} s. Run this again to wait.")
+    clock, what = session.clock, f"move of {guest.label}"
+
+    def wait_until(until: float | None) -> bool:
+        return bool(wait(partial(is_quiet, session, guest), clock, until, POLL_S, f"the {what} to end"))
+
+    def find_copies() -> dict[Hashable, Cost]:
+        size = sum(disk.size or 0 for disk in read.config(session, guest).disks)
+        return {"disks": cost_of_copy(size, None, read_copy_limit(session, read.storages(session), None))}
+
+    if not limit.wait(clock, clock.monotonic(), wait_until, find_copies):
+        raise TimedOut(f"An earlier {what} did not end within {limit.seconds:g} s. Run this again to wait.")
     return True

@@ -30,14 +30,15 @@ from ...work.report import Report, Row
 from ..changes import warnings_of
 from ..executor.migrate import ChosenGuests, migrate
 from ..guest.closing import add_closing_look_to_error, close_run, failed_guest_error
+from ..loans.copy_rates import replicate_with_safe_rates
 from ..loans.jobs import give_back_job_loans
 from ..locate import find_guest, read_resources
 from ..move.in_progress import find_move, shows_no_move
 from ..move.owed_drops import make_owed_drops
-from ..replication import job
 from ..replication.ha_rules import read_ha, write_rules
 from ..storage import move_disk
 from ..storage.shutdown import plan_pending_restart
+from ..time_limit import TimeLimit
 from .earlier_work import await_moves, describe_unfinished_work, find_starting_migration, is_quiet
 from .read import LayoutPlan, read_plan
 from .rehearsal import Rehearsal, drop_interim_findings, rehearse
@@ -193,8 +194,8 @@ class LayoutRun:
         if moving is not None:
             self._follow(plan.guest, moving.target)
             return replace(plan, steps=[]) if self.check else self._read_plan()
-        timeout = self.request.for_disks(plan.guest.vmid, LayoutStep(Operation.MOVE_DISKS)).timeout
-        has_waited = not self.check and await_moves(self.session, plan.guest, timeout)
+        limit = TimeLimit.of(self.request.for_disks(plan.guest.vmid, LayoutStep(Operation.MOVE_DISKS)))
+        has_waited = not self.check and await_moves(self.session, plan.guest, limit)
         return self._read_plan() if has_waited else plan
 
     def _follow(self, guest: Guest, target: str) -> None:
@@ -294,7 +295,7 @@ class LayoutRun:
             self._set_rule(replace(guest, node=judged.node), step)
         else:
             request = self.request.for_jobs(guest.vmid, judged.node, step, plan.layout)
-            self._note(job.run(self.session, request, _Progress(self.report), check=self.check))
+            self._note(replicate_with_safe_rates(self.session, request, _Progress(self.report), check=self.check))
 
     def _move_disks(self, guest: Guest, steps: Sequence[LayoutStep]) -> None:
         for request in (self.request.for_disks(guest.vmid, step) for step in steps):

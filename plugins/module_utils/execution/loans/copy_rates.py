@@ -6,6 +6,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, field, replace
+from typing import Any
 
 from ...api.errors import MobilityError
 from ...api.session import Session
@@ -16,6 +17,8 @@ from ...planning.layout.wish import FOR_MIGRATION
 from ...planning.replication.replica_set import GuestPlan, JobChange
 from ...work.report import SILENT, Report, Row
 from ..replication.copy_rates import read_safe_rates
+from ..replication.job import run as replicate
+from ..replication.request import ReplicationRequest
 from .jobs import JobLoans
 
 
@@ -105,3 +108,11 @@ class CopyRates(Report):
                     " or add the nodes to the inventory, with SSH as root."
                 )
         return {job: rate for job, rate in rates.items() if rate}
+
+
+def replicate_with_safe_rates(
+    session: Session, request: ReplicationRequest, report: Report, *, check: bool
+) -> dict[str, Any]:
+    """Do the work of ``replication_job``, and limit the first copies that it awaits."""
+    with CopyRates(session, report) as rates:
+        return replicate(session, request, rates, check, rates)

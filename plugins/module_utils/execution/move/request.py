@@ -18,7 +18,7 @@ from ...model.guests.startup import STOP_TIMEOUT_S
 from ...planning.placement.options import storage_map
 from ..common_options import build_request, check_minimum, parse_accept, unique_names
 from ..guest.proofs import Proofs
-from ..time_limit import DEFAULT_TIMEOUT_S as DEFAULT_TIMEOUT_S
+from ..time_limit import DEFAULT_TIMEOUT_S
 
 
 @dataclass(frozen=True, slots=True)

@@ -18,6 +18,7 @@ from ...planning.replication.replica_set import GuestPlan
 from ...work.report import Report
 from ..locate import find_guest
 from ..snapshot.reader import Reader
+from ..time_limit import TimeLimit
 from .policy_request import PolicyRequest
 from .read import check_rights, read_verdicts
 from .repair import clear_old_volumes, plan_repairs
@@ -73,10 +74,8 @@ class PolicyRepairs:
             for repair in self.refused
         ]
         if self.done and not check:
-            timeout = self.request.timeout
-            deadline = self.session.clock.monotonic() + timeout if timeout else None
             ids = [repair.replica.job.id for repair in self.done]
-            for replica in run_jobs(self.session, ids, deadline, self.report).values():
+            for replica in run_jobs(self.session, ids, TimeLimit.of(self.request), self.report).values():
                 if why := why_not_repaired(replica):
                     rows.append(_broken_replica_row(guests[replica.job.guest], replica, why))
         handled = {repair.replica.job.id for repair in (*self.done, *self.refused)}

@@ -85,7 +85,7 @@ class AwaitedRun:
 def run_jobs(
     session: Session,
     ids: Sequence[str],
-    limit: TimeLimit | float | None,
+    limit: TimeLimit,
     report: Report,
     asked: Mapping[str, AwaitedRun] | None = None,
 ) -> dict[str, Replica]:
@@ -121,10 +121,7 @@ def run_jobs(
     def find_copies() -> dict[Hashable, Cost]:
         return read_copy_costs(session, set(map(guest_of, waiting)))
 
-    if isinstance(limit, TimeLimit):
-        limit.wait(session.clock, session.clock.monotonic(), wait_until, find_copies)
-    else:
-        wait_until(limit)
+    limit.wait(session.clock, session.clock.monotonic(), wait_until, find_copies)
     return session.retry(lambda: read_verdicts(session, ids))
 
 
