@@ -358,6 +358,7 @@ HARMLESS = {
         "execution/packages/major.py:apt_with_sources_of_nine rm",
         "inputs/files.py:replace_file rm",
         "plugin_utils/terminal/printer.py:interruptible kill",
+        "work/claims.py:add_replicas rm",
         "work/claims.py:drop rm",
         "work/claims.py:of_others rm",
         "work/stores.py:delete DELETE rm",

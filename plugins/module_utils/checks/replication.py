@@ -73,11 +73,7 @@ def check_target_replica(move: MoveFacts) -> Iterator[Finding]:
             yield from check_job_health(move.guest, replica, move.state.collected_at or 0, move.thresholds)
             yield from check_drill_guests(move.guest, job, move.state.guests_on(job.target))
             if job.disabled:
-                # A migration runs the job although it is disabled. A disk that was only removed is no reason to stay.
-                holders = {move.guest.node, *(other.target for other in move.replication if other.removing is None)}
-                for found in check_stale_volumes(move.guest, replica, sorted(holders)):
-                    yield found if replica.missing else replace(found, severity=Severity.WARN)
-                yield from check_replica_overwritten(move.guest, replica, offline, sorted(holders))
+                yield from _check_disabled_job(move, replica)
     if not move.replication or to_target:
         return
     jobs = [job for job in move.replication if job.removing is None]
@@ -86,6 +82,14 @@ def check_target_replica(move: MoveFacts) -> Iterator[Finding]:
     elif move.live:
         message = _empty_jobs_finding(move.guest, jobs).message + (_FORCED if move.as_partner else "")
         yield MISSING.found(message, EMPTY.remedy, guest=move.guest.vmid, node=move.target.name, replicas=[])
+
+
+def _check_disabled_job(move: MoveFacts, replica: Replica) -> Iterator[Finding]:
+    """A migration runs the job although it is disabled. A disk that was only removed is no reason to stay."""
+    holders = sorted({move.guest.node, *(job.target for job in move.replication if job.removing is None)})
+    for found in check_stale_volumes(move.guest, replica, holders):
+        yield found if replica.missing else replace(found, severity=Severity.WARN)
+    yield from check_replica_overwritten(move.guest, replica, move.state.offline, holders)
 
 
 def check_empty_jobs(state: ClusterState, guest: Guest) -> list[Finding]:

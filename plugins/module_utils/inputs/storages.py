@@ -55,10 +55,15 @@ def _map_storage_ids(options: Mapping[str, Any], rename: Callable[[str], str]) -
             found[name] = {key and rename(str(key)): item and rename(str(item)) for key, item in value.items()}
         elif name == "target_storage" and isinstance(value, str):
             found[name] = re.sub(r"[^\s,:]+", lambda word: rename(word[0]), value)
-        elif name in ("storage", "from_storage", "working_storage") and isinstance(value, str):
-            found[name] = value and rename(value)
-        elif name == "storage" and isinstance(value, Mapping):
-            found[name] = {key: rename(item) if isinstance(item, str) else item for key, item in value.items()}
+        elif name in ("storage", "from_storage", "working_storage"):
+            found[name] = _map_storage(value, rename)
         elif (name == "storages" or (name == "targets" and "storage" in options)) and isinstance(value, list):
             found[name] = [rename(str(item)) for item in value]
     return found
+
+
+def _map_storage(value: Any, rename: Callable[[str], str]) -> Any:
+    """:param value: one ID, or one for each disk."""
+    if isinstance(value, Mapping):
+        return {key: _map_storage(item, rename) for key, item in value.items()}
+    return rename(value) if value and isinstance(value, str) else value

@@ -101,6 +101,11 @@ def at_once(run):
     return most_at_once(run.lab.cluster, lambda task: task.node)
 
 
+def moves_at_once(run):
+    moves = tasks(run.lab, "qmmove")
+    return max(sum(other.started <= task.started < other.ended for other in moves) for task in moves)
+
+
 def storages(run):
     config = run.lab.cluster.config(run.lab.cluster.guest(100)).current
     return " ".join(config[key].partition(":")[0] for key in ("scsi0", "scsi1", "unused0") if key in config)
@@ -160,6 +165,8 @@ TIGHT = {"sparse": True, "size": "900G", "per_node": {"pve2": {"used": "800G"}}}
 TIGHT_POOL = {"storages": CLUSTER["storages"] | {"tank": POOL | {"pool": "tank"} | TIGHT}}
 LARGE = {"disks": {"scsi0": {"storage": "tank", "size": "120G", "used": "97G"}}}
 BESIDE = {"guests": CLUSTER["guests"] | {101: {"node": "pve2", "disk": "nas:1G"}}}
+ON_TWO_NODES = {"guest": None, "layouts": {"101": {}, "102": {}}, "storage": "fast"}
+SPREAD = {"guests": CLUSTER["guests"] | {101: {"node": "pve2", "disk": "tank:20G"}}}
 FAILED_HOST = {"failed": True, "failure": {"kind": "node_unreachable"}, "msg": "no route to host"}
 OWN_RULE = {"id": "no-web", "message": "{name} exists", "expression": "guests[?name=='web']"}
 
@@ -289,8 +296,14 @@ TABLE = {
     },
     "guest_layout": {
         "guest": Row("101", node_of(101), "pve1", "pve2", {"node": "pve2"}),
+        "layouts": Row(
+            {"101": {}}, node_of(101), "pve1", "pve2", {"guest": None, "node": "pve2"}, ends=("invalid", OK)
+        ),
         "node": Row("pve2", node_of(100), "pve1", "pve2"),
         "storage": Row("fast", storages, "tank nas", "fast fast"),
+        "bwlimit": Row("5M", takes_minutes, False, True, {"storage": "fast"}),
+        "stop_timeout": Row("7m", sent("timeout"), None, "420", {"guest": "200", "node": "pve2"}),
+        "parallel": Row(1, moves_at_once, 2, 1, ON_TWO_NODES, cluster=SPREAD),
         "replicas": Row(["pve2"], copies, [], ["replica"]),
         "schedule": Row("22:30", jobs("schedule"), ["02:00"], ["22:30"], guest=REPLICA),
         "rate": Row("80", jobs("rate"), [None], [80], guest=REPLICA),

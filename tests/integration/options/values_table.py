@@ -11,9 +11,11 @@ from tests.integration.options.table import (
     FULL,
     LIST,
     OK,
+    ON_TWO_NODES,
     REPLICA,
     SLOW,
     SMALL_TARGET,
+    SPREAD,
     TABLE,
     Row,
     at_once,
@@ -21,6 +23,7 @@ from tests.integration.options.table import (
     finds,
     jobs,
     let_replica_age,
+    moves_at_once,
     node_of,
     sent,
     storages,
@@ -126,6 +129,9 @@ VALUES = {
     "guest_layout": {
         "replicas": [Row([], copies, ["replica"], [], guest=REPLICA)],
         "rate": [Row(0, jobs("rate"), [80], [None], guest=SLOW_JOB)],
+        "storage": [Row({"scsi1": "fast"}, storages, "tank nas", "tank fast")],
+        "bwlimit": [Row(0, takes_minutes, True, False, {"storage": "fast"}, cluster=LIMITED)],
+        "parallel": [Row(0, moves_at_once, 1, 2, ON_TWO_NODES | {"parallel": 1}, cluster=SPREAD)],
         "timeout": [
             Row(0, takes_minutes, False, True, {"replicas": ["pve2"], "rate": "5", "timeout": "90s"}, ends=ENDLESS)
         ],

@@ -463,7 +463,15 @@ WAYS = {
             ),
         ],
     },
+    "checks/replica_loss.py": {
+        "cleanup": by_test(
+            "replication/test_protected_replicas.py",
+            "test_the_replica_of_a_guest_without_its_disk_only_goes_with_consent",
+        )
+    },
     "execution/layout/rehearsal.py": {
+        "bwlimit": MENTION,
+        "node": by_test("layout/test_after_events.py", "test_without_node_a_list_that_fits_a_failover_is_refused"),
         "replicas": [
             Way(
                 "guest_layout",
@@ -481,7 +489,7 @@ WAYS = {
                     }
                 },
             )
-        ]
+        ],
     },
     "execution/layout/request.py": {
         "replicas": [

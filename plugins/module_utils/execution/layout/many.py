@@ -27,7 +27,7 @@ from ...work.threads import as_steps
 from ..executor.migrate import ChosenGuests, migrate
 from ..locate import read_resources
 from .earlier_work import describe_unfinished_work
-from .order import Order, Wanted
+from .order import GuestWithSteps, Order
 from .read import LayoutPlan, read_plans
 from .rehearsal import Rehearsal
 from .request import LayoutRequest
@@ -45,8 +45,8 @@ def run_many(
     :raises Invalid: two requests mean one guest. Nothing was changed.
     """
     unfinished = cache(partial(describe_unfinished_work, session))
-    runs = {item.guest: LayoutRun(session, item, report, check, unfinished_work=unfinished) for item in requests}
-    return _ManyRun(session, report, check, parallel, runs).result()
+    runs = {item.guest: LayoutRun(session, item, report, check=check, unfinished_work=unfinished) for item in requests}
+    return _ManyRun(session, report, runs=runs, check=check, parallel=parallel).result()
 
 
 @dataclass(slots=True)
@@ -88,7 +88,7 @@ class _ManyRun:
             self._fail(name, error)
         return plans
 
-    def _prepare(self, plans: Mapping[str, LayoutPlan]) -> list[Wanted]:
+    def _prepare(self, plans: Mapping[str, LayoutPlan]) -> list[GuestWithSteps]:
         """Finish earlier work, and return the guests that have steps to take."""
         self.labels |= {name: plan.guest.label for name, plan in plans.items()}
         listed = {plan.guest.vmid: plan for plan in plans.values()}
@@ -99,7 +99,7 @@ class _ManyRun:
                 _require_partners_listed(known, listed)
                 plan = run.prepare(known)
                 if plan.steps:
-                    wanted.append(Wanted(run.request, plan))
+                    wanted.append(GuestWithSteps(run.request, plan))
                 else:
                     self.rows[name] = run.idle_result(plan)
                     resting += [(plan.guest.node, name)] if run.may_be_left_by_migration(plan) else []
@@ -118,7 +118,7 @@ class _ManyRun:
             if row.get("failed"):
                 self.rows[name] |= {key: row[key] for key in ("failed", "msg", "failure")}
 
-    def _plan(self, wanted: Sequence[Wanted]) -> dict[Turn, Rehearsal]:
+    def _plan(self, wanted: Sequence[GuestWithSteps]) -> dict[Turn, Rehearsal]:
         """Find the order, and show the steps. In check mode, note the result of each guest."""
         if not wanted:
             return {}

@@ -20,7 +20,7 @@ from .rehearsal import Rehearsal
 from .request import LayoutRequest
 
 
-class Wanted(NamedTuple):
+class GuestWithSteps(NamedTuple):
     """A guest that has steps to take."""
 
     request: LayoutRequest
@@ -44,18 +44,18 @@ class Order:
     rehearsals: tuple[Rehearsal, ...] = ()
     refused: Mapping[str, MobilityError] = field(default_factory=dict)
 
-    def with_all(self, wanted: Sequence[Wanted]) -> Order:
+    def with_all(self, wanted: Sequence[GuestWithSteps]) -> Order:
         """Return the order with each guest that can go now, after others, or if one of them steps aside."""
         order = self._with_those_that_fit(wanted)
         for item in order._blocked(wanted):
             order = order._with_parked(item, order._blocked(wanted)) or order
         return order
 
-    def _blocked(self, wanted: Sequence[Wanted]) -> list[Wanted]:
+    def _blocked(self, wanted: Sequence[GuestWithSteps]) -> list[GuestWithSteps]:
         """Only the verdict of a check can change when other guests have moved."""
         return [item for item in wanted if isinstance(self.refused.get(item.request.guest), Blocked)]
 
-    def _with_those_that_fit(self, wanted: Sequence[Wanted]) -> Order:
+    def _with_those_that_fit(self, wanted: Sequence[GuestWithSteps]) -> Order:
         order = self
         while wanted:
             count = len(order.rehearsals)
@@ -67,17 +67,17 @@ class Order:
             wanted = order._blocked(wanted) if len(order.rehearsals) > count else ()
         return order
 
-    def _with(self, item: Wanted) -> Order:
+    def _with(self, item: GuestWithSteps) -> Order:
         """:raises MobilityError: the layout would be refused at this place."""
-        rehearsal = Rehearsal(self.session, item.request, item.plan, self.state)
+        rehearsal = Rehearsal(self.session, item.request, item.plan, state=self.state)
         rehearsal.judge()
         # A rehearsal only counts the space that its own later steps need, and forgets what was read of replicas.
         statuses = statuses_after(self.state, rehearsal.rooms[0], rehearsal.rooms[-1])
         state = replace(rehearsal.state, storage_status=statuses, replica_evidence=self.state.replica_evidence)
         refused = {name: error for name, error in self.refused.items() if name != item.request.guest}
-        return Order(self.session, state, (*self.rehearsals, rehearsal), refused)
+        return Order(self.session, state, (*self.rehearsals, rehearsal), refused=refused)
 
-    def _with_parked(self, item: Wanted, blocked: Sequence[Wanted]) -> Order | None:
+    def _with_parked(self, item: GuestWithSteps, blocked: Sequence[GuestWithSteps]) -> Order | None:
         """Return the order in which a VM waits on a third node, if it reaches its own after that."""
         others = [other for other in blocked if other is not item]
         if len(others) == len(blocked) or not _is_in_circle(item.way, {other.way for other in others}):
@@ -91,7 +91,7 @@ class Order:
                 return None if item.request.guest in order.refused else order
         return None
 
-    def _parked(self, item: Wanted, node: str) -> tuple[Order, Wanted]:
+    def _parked(self, item: GuestWithSteps, node: str) -> tuple[Order, GuestWithSteps]:
         """Return the order with a guest's migration to a node, and its plan from there.
 
         :raises MobilityError: it cannot wait there, or only after a restart, or with other replicas in the end.
@@ -101,11 +101,11 @@ class Order:
         steps = _steps(plan.state, layout)
         if steps != [LayoutStep(Operation.MIGRATE, (node,))]:
             raise Blocked(f"{plan.guest.label} needs more than a migration to {node}.")
-        order = self._with(Wanted(replace(request, wish=Wish(node)), replace(plan, layout=layout, steps=steps)))
+        order = self._with(GuestWithSteps(replace(request, wish=Wish(node)), replace(plan, layout=layout, steps=steps)))
         last = order.rehearsals[-1]
         if last.steps[0].cost.downtime_s or layout_of(request.wish, last.own_state, last.guest) != plan.layout:
             raise Blocked(f"{plan.guest.label} cannot wait on {node} without harm.")
-        return order, Wanted(request, replace(plan, steps=_steps(last.own_state, plan.layout)))
+        return order, GuestWithSteps(request, replace(plan, steps=_steps(last.own_state, plan.layout)))
 
 
 def _is_in_circle(way: tuple[str, str], others: Collection[tuple[str, str]]) -> bool:

@@ -96,9 +96,8 @@ def read_plans(
         state, guest, (config,) = states[name], guests[name], states[name].guest_configs
         own = replicas[guest.vmid]
         proven = [node for node, replica in own.items() if replica.proven and not replica.broken]
-        plans[name] = LayoutPlan(
-            seen, state, guest, config, layout, own, plan_steps(state, guest, config, layout, proven)
-        )
+        steps = plan_steps(state, guest, config, layout, proven)
+        plans[name] = LayoutPlan(seen, state, guest, config=config, layout=layout, replicas=own, steps=steps)
     return plans, errors
 
 

@@ -313,7 +313,8 @@ class Rehearsal:
             if target not in self.plan.replicas or request.repair:
                 self._refuse_unsure_space(check_first_copy(self.state, guest, target, dict(todo.taken)))
             for storage, need in first_copy_needs(self.state, guest, target).items():
-                self.new_replicas.append(ReplicaClaim(guest.vmid, target, storage, need.least_lasting, need.lasting))
+                claim = ReplicaClaim(guest.vmid, target, storage, least=need.least_lasting, most=need.lasting)
+                self.new_replicas.append(claim)
 
         cost = cost_of_copies(self.state, guest, [todo.after[job.id] for job in todo.wanted if not job.last_sync])
         now = self.state.collected_at or 1

@@ -28,21 +28,9 @@ from .read import LayoutPlan
 
 def read_state(session: Session, plans: Sequence[LayoutPlan]) -> ClusterState:
     """Read what the checks of the steps need. For several guests, that is all nodes, and the data in each disk."""
-    seen, own, are_many = plans[0].seen, {plan.guest.vmid for plan in plans}, len(plans) > 1
-    partners = {item.vmid for plan in plans for item in partners_of(plan.state, seen.guests, plan.guest)}
-    vmids = frozenset(own | partners)
-    used = {name for plan in plans for name in (plan.guest.node, *plan.layout.holders, *plan.replicas)}
-    nodes = sorted(node.name for node in seen.nodes if node.name in used or are_many)
-    if are_many or any(step.action is Operation.MIGRATE for step in plans[0].steps):
-        state = snapshot_for_moves(session, seen, vmids, nodes, timed=True)
-    else:
-        parts = PARTS | {"ha", "replication"} if plans[0].guest.hastate else PARTS | {"replication"}
-        state = collect_snapshot(
-            session, SnapshotParts(parts, Selector(vmids), nodes=frozenset(nodes), space=True), seen
-        )
-
+    state, own = _read_snapshot(session, plans), {plan.guest.vmid for plan in plans}
     configs = [*state.guest_configs, *(plan.config for plan in plans if state.config(plan.guest.vmid) is None)]
-    if are_many:
+    if len(plans) > 1:
         # A snapshot only has the data of a guest that may not fit by itself.
         configs = [_with_data(session, config) if config.vmid in own else config for config in configs]
     jobs = [job for job in state.replication_jobs if job.guest not in own]
@@ -58,6 +46,18 @@ def read_state(session: Session, plans: Sequence[LayoutPlan]) -> ClusterState:
         storage_status=tuple(statuses),
         start_obstacles=plans[0].state.start_obstacles,
     )
+
+
+def _read_snapshot(session: Session, plans: Sequence[LayoutPlan]) -> ClusterState:
+    seen, are_many = plans[0].seen, len(plans) > 1
+    partners = [item for plan in plans for item in partners_of(plan.state, seen.guests, plan.guest)]
+    vmids = frozenset(guest.vmid for guest in (*partners, *(plan.guest for plan in plans)))
+    used = {name for plan in plans for name in (plan.guest.node, *plan.layout.holders, *plan.replicas)}
+    nodes = sorted(node.name for node in seen.nodes if node.name in used or are_many)
+    if are_many or any(step.action is Operation.MIGRATE for step in plans[0].steps):
+        return snapshot_for_moves(session, seen, vmids, nodes, timed=True)
+    parts = PARTS | {"ha", "replication"} if plans[0].guest.hastate else PARTS | {"replication"}
+    return collect_snapshot(session, SnapshotParts(parts, Selector(vmids), nodes=frozenset(nodes), space=True), seen)
 
 
 def partners_of(state: ClusterState, guests: Collection[Guest], guest: Guest) -> list[Guest]:

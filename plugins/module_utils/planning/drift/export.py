@@ -199,7 +199,14 @@ def _replication_section(found: FoundCluster) -> Section:
     rules.sort(key=lambda rule: (natural_sort_key(rule["name"]), rule["guests"]))
     if rules:
         section.variables["replication_rules"] = list(_with_unique_names(rules))
-    judgement = ha_judgement(found, (vmid for vmids in alike.values() for vmid in vmids))
+    _add_ha_of_replicas(section, found, [vmid for vmids in alike.values() for vmid in vmids])
+    return section
+
+
+def _add_ha_of_replicas(section: Section, found: FoundCluster, vmids: Iterable[int]) -> None:
+    """Add ``replication_ha`` if the rules are as it would write them, and a note about guests that need it."""
+    members = {node.name for node in found.state.nodes}
+    judgement = ha_judgement(found, vmids)
     changing = (sid for item in judgement.proposals if not members <= set(item.nodes) for sid in item.added)
     ours = our_rules(found.state.ha_rules)
     if unguarded := [sid for sid in changing if sid not in ours or not _names_only_holders(found, sid, ours[sid])]:
@@ -209,7 +216,6 @@ def _replication_section(found: FoundCluster) -> Section:
     has_our_rules = any(rule.is_for_replicas for rule in found.state.ha_rules)
     if has_our_rules and not judgement.proposals and not judgement.contradictions:
         section.variables["replication_ha"] = "create"
-    return section
 
 
 def _names_only_holders(found: FoundCluster, sid: str, rule: HaRule) -> bool:

@@ -53,7 +53,7 @@ def plan_turns(
         ever = set().union(*rooms)
         takes = {place for place, _disk in ever - rooms[0].keys()}
         after = frozenset(turn for place in (*takes, vmid) for turn in givers[place])
-        turns.append(Turn(vmid, steps, _holds(vmid, steps, narrow), after))
+        turns.append(Turn(vmid, steps, _holds(vmid, steps, narrow), after=after))
         for given in {vmid, *(place for place, _disk in ever - rooms[-1].keys())}:
             givers[given].append(turns[-1])
     return turns

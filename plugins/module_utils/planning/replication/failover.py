@@ -37,7 +37,7 @@ class Copies:
         complete = frozenset(job.target for job in jobs if not job.has_never_run_here)
         working = frozenset(job.target for job in jobs if job.last_sync and not (job.fail_count or job.disabled))
         coming = frozenset(job.target for job in staying if not job.disabled) - complete
-        return cls(node, frozenset(job.target for job in staying), complete, working, coming)
+        return cls(node, frozenset(job.target for job in staying), complete, working=working, coming=coming)
 
 
 class Failover(NamedTuple):
