@@ -54,8 +54,13 @@ def check_last_copy(loss: ReplicaLoss) -> Iterator[Finding]:
         )
 
 
-def check_replica_deleted(guest: Guest, replica: Replica, offline: Collection[str]) -> Iterator[Finding]:
-    """Report the deletion of a replica that may have the only copy of a disk, or the newest."""
+def check_replica_deleted(
+    guest: Guest, replica: Replica, offline: Collection[str], *, after_failover: bool
+) -> Iterator[Finding]:
+    """Report the deletion of a replica that may have the only copy of a disk, or the newest.
+
+    :param after_failover: whether the guest's last node is still dead. HA need not have started from the newest copy.
+    """
     job = replica.job
     keep = f"remove job {job.id} with replication_job and cleanup: keep"
     if replica.irreplaceable:
@@ -69,7 +74,7 @@ def check_replica_deleted(guest: Guest, replica: Replica, offline: Collection[st
             job=job.id,
             keys=keys,
         ).unless_accepted()
-    elif replica.newer:
+    elif replica.newer or (after_failover and job.has_never_run_here):
         yield _newer_data_finding(guest, replica, offline, "deleted", f"to keep them, {keep}")
 
 
@@ -89,7 +94,7 @@ def _newer_data_finding(guest: Guest, replica: Replica, offline: Collection[str]
     job = replica.job
     why = f"job {job.id} has never run from {job.source}" if job.seen else "it has unsent writes"
     return NEWER_DATA.found(
-        f"{guest.label} may have failed over from {replica.node} ({why}), and its last writes there would be {fate}",
+        f"{guest.label} may have failed over ({why}), and its last writes on {replica.node} would be {fate}",
         keep_writes_remedy(replica.node) if replica.node in offline else keep,
         guest=guest.vmid,
         node=replica.node,

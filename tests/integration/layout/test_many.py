@@ -24,7 +24,7 @@ STORAGES = {
 }
 VM = {"memory": "1G", "disk": "nfs:4G"}
 CT = {"type": "ct", "disk": "tank:1G"}
-LARGE = VM | {"memory": "40G"}
+LARGE = VM | {"memory": "40G", "memory_used": "38G"}
 TWO = {100: VM | {"name": "web", "node": "pve1"}, 101: VM | {"name": "db", "node": "pve2"}}
 
 
@@ -109,7 +109,6 @@ def test_a_guest_goes_after_the_one_whose_room_it_needs():
 
 @pytest.mark.parametrize(("guest", "then"), [(LARGE, ["pve2", "pve1"]), (LARGE | CT, ["pve1", "pve2"])])
 def test_for_a_swap_only_a_guest_that_migrates_live_waits_on_a_third_node(guest, then):
-    guest = guest | {"memory_used": "38G"}
     lab = cluster({100: guest | {"node": "pve1"}, 101: guest | {"node": "pve2"}})
     task(lab, "guest_layout", layouts={"100": {"node": "pve2"}, "101": {"node": "pve1"}})
     assert [node for _vmid, node in running(lab)] == then
@@ -127,10 +126,16 @@ def test_a_guest_that_is_not_listed_is_not_taken_along():
 
 def test_a_dead_node_is_said_once_and_the_other_guests_go_on():
     lab = kill(cluster({vmid: VM | {"node": "pve2" if vmid == 103 else "pve1"} for vmid in range(100, 104)}))
-    result = task(lab, "guest_layout", layouts={str(vmid): {} for vmid in range(100, 104)}, storage="tank")
+    result = task(lab, "guest_layout", layouts={str(vmid): {} for vmid in range(100, 104)}, node="pve3")
     _head, cause = result["msg"].splitlines()
     assert failed(result) == ["100", "101", "102"] and all(vmid in cause for vmid in failed(result))
-    assert storages(lab, 103) == {"scsi0": "tank"}
+    assert running(lab) == [(103, "pve3")]
+
+
+def test_guests_that_are_off_and_in_place_stay_off():
+    lab = cluster({vmid: VM | {"node": "pve1", "running": False} for vmid in (100, 101)})
+    assert not succeeds(lab, "guest_layout", layouts={"100": {}, "101": {}}, node="pve1")["changed"]
+    assert not running(lab)
 
 
 # ---------------------------------------------------------------- side by side
@@ -143,8 +148,8 @@ def test_guests_of_different_nodes_overlap_and_the_plan_knows_their_data():
     lab = cluster(FOUR, nodes=4)
     plan = succeeds(lab, "guest_layout", **TO_ZFS, storage="tank", check=True)
     succeeds(lab, "guest_layout", **TO_ZFS, storage="tank")
-    first, second, *_others = sorted(tasks(lab, "qmmove"), key=lambda move: move.started)
-    assert second.started < first.ended and len(job_states(lab)) == 4
+    first, second, *_others = sorted(tasks(lab, "qmmove"), key=lambda move: move.starttime)
+    assert second.starttime < first.endtime and len(job_states(lab)) == 4
     assert plan["total"]["bytes"] == sum(step["bytes"] for row in plan["guests"].values() for step in row["steps"]) > 0
 
 

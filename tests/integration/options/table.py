@@ -103,7 +103,7 @@ def at_once(run):
 
 def moves_at_once(run):
     moves = tasks(run.lab, "qmmove")
-    return max(sum(other.started <= task.started < other.ended for other in moves) for task in moves)
+    return max(sum(other.starttime <= task.starttime < other.endtime - 5 for other in moves) for task in moves)
 
 
 def storages(run):

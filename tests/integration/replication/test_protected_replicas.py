@@ -207,9 +207,10 @@ def test_migrate_and_status_name_the_recovery_and_it_keeps_the_last_writes():
     assert has_orders(lab)
 
 
-def test_the_recovery_also_keeps_them_from_a_removal_that_waits():
-    lab = failed_over()
-    assert RECOVER in said(succeeds(lab, "guest_layout", guest="100", replicas=["pve3"]))
+def test_a_removal_needs_consent_and_the_recovery_also_keeps_them_from_one_that_waits():
+    lab, wish = failed_over(), {"guest": "100", "replicas": ["pve3"]}
+    assert RECOVER in fails(lab, "guest_layout", **wish)
+    succeeds(lab, "guest_layout", **wish, accept=["replica-newer-data"])
     assert not recover(lab, powered_off=[]).get("failed")
     bring_back(lab, seconds=3600)
     assert has_orders(lab)

@@ -55,7 +55,7 @@ class GuestLists:
 
     def read_replicas(self, states: Sequence[ClusterState]) -> dict[int, dict[str, Replica]]:
         """Return the verdict on each replica, by VMID and node. More than lists of volumes is only read in doubt."""
-        verdicts = {}
+        verdicts: dict[str, Replica] = {}
         for state in states:
             with_volumes = replace(state, replica_evidence=self._evidence(state))
             verdicts |= {job.id: judge_replica(with_volumes, job) for job in state.replication_jobs}

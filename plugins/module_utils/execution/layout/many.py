@@ -111,7 +111,8 @@ class _ManyRun:
     def _finish_migrations(self, node: str, names: Sequence[str]) -> None:
         """Have ``migrate`` start or resume those of a node's resting guests that an interrupted migration has left."""
         request, policy = self.runs[names[0]].request.for_staying_on(node, self.session.connection)
-        result = migrate(self.session, ChosenGuests(names), request, policy, self.report, check=self.check, wait=True)
+        chosen = ChosenGuests(names, names_one_guest=False)
+        result = migrate(self.session, chosen, request, policy, self.report, check=self.check, wait=True)
         self.session.written.warnings += result["warnings"]
         for name, row in zip(names, result["guests"], strict=True):
             self.rows[name]["changed"] |= row["changed"]

@@ -21,6 +21,7 @@ from ...checks.failover import FAILOVER_LOST, check_failover_kept, copied_replic
 from ...checks.finding import Finding, Severity
 from ...checks.ha_rules import RuleChange
 from ...checks.layout import check_only_own_node, check_rule_fits_replicas, looks_like_failover
+from ...checks.node_dependencies import SNIPPET
 from ...checks.replica_loss import check_failed_over
 from ...checks.replication import EMPTY
 from ...checks.replication_jobs import NO_SPACE, check_first_copy, first_copy_needs
@@ -211,6 +212,11 @@ class Rehearsal:
         unseen = (found.with_other_remedy(way) for found in findings if found.id == disks.FOREIGN_SNAPSHOTS_UNKNOWN.id)
         self._refuse([replace(found, severity=Severity.BLOCK).unsure("there may be none") for found in unseen])
 
+    def _refuse_staying_without_files(self, findings: Iterable[Finding]) -> None:
+        """A guest may pass through a node that lacks its snippets. On its own node, its next start would fail."""
+        lacking = (found for found in findings if found.id == SNIPPET.id and found.evidence.get("certain"))
+        self._refuse([replace(found, severity=Severity.BLOCK) for found in lacking])
+
     def _judge_end(self, start: ClusterState, end: ClusterState) -> None:
         actions = {step.action for step in self.plan.steps}
         lost = list(check_failover_kept(start, end, migrates=actions == {Operation.MIGRATE}))
@@ -230,7 +236,9 @@ class Rehearsal:
 
     def _move_disks(self, step: LayoutStep, has_failover: bool) -> JudgedStep:
         later = self.plan.layout.holders if self.plan.layout.replicas else frozenset()
-        request = replace(self.request.for_disks(self.guest.vmid, step), foreseen=self.state, later_replicas=later)
+        is_off = any(item.step.action is Operation.MOVE_DISKS and item.cost.downtime_s for item in self.steps[-1:])
+        request = self.request.for_disks(self.guest.vmid, step)
+        request = replace(request, foreseen=self.state, later_replicas=later, shares_shutdown=is_off)
         decision = decide_disks(self.session, request, self.plan.seen)
         work, moves = decision.work, decision.moves
         if work is None:
@@ -290,6 +298,7 @@ class Rehearsal:
         if is_managed and self.request.options["bwlimit"]:
             self.warnings.append(f"HA migrates {guest.label} without bwlimit. The limit of the datacenter holds.")
         self._refuse_unsure_space(findings)
+        self._refuse_staying_without_files(findings)
         self.findings += findings
 
         self.state = with_guest(state, state_after_migration(facts, self.config))

@@ -298,8 +298,8 @@ class LayoutRun:
             self._note(replicate_with_safe_rates(self.session, request, _Progress(self.report), check=self.check))
 
     def _move_disks(self, guest: Guest, steps: Sequence[LayoutStep]) -> None:
-        for request in (self.request.for_disks(guest.vmid, step) for step in steps):
-            self._note(move_disk.run(self.session, request, _Progress(self.report), check=self.check))
+        requests = [self.request.for_disks(guest.vmid, step) for step in steps]
+        self._note(move_disk.run_together(self.session, requests, _Progress(self.report), check=self.check))
 
     def _migrate(self, guest: Guest, step: LayoutStep) -> None:
         request, policy = self.request.for_migration(guest, step, self.session.connection)

@@ -48,13 +48,15 @@ def plan_turns(
     :param narrow: the nodes whose only link corosync needs.
     """
     turns: list[Turn] = []
-    givers: dict[Place | int, list[Turn]] = defaultdict(list)
+    givers: dict[Place, list[Turn]] = defaultdict(list)
+    earlier: dict[int, list[Turn]] = defaultdict(list)
     for vmid, steps, rooms in guests:
         ever = set().union(*rooms)
         takes = {place for place, _disk in ever - rooms[0].keys()}
-        after = frozenset(turn for place in (*takes, vmid) for turn in givers[place])
+        after = frozenset(earlier[vmid]).union(*(givers[place] for place in takes))
         turns.append(Turn(vmid, steps, _holds(vmid, steps, narrow), after=after))
-        for given in {vmid, *(place for place, _disk in ever - rooms[-1].keys())}:
+        earlier[vmid].append(turns[-1])
+        for given in {place for place, _disk in ever - rooms[-1].keys()}:
             givers[given].append(turns[-1])
     return turns
 
