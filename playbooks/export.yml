@@ -6,6 +6,7 @@
 #
 #   ansible-playbook pve.mobility.export -e dest=cluster.yml
 #   ansible-playbook pve.mobility.export -e dest=cluster.yml -e update=true --diff
+#   ansible-playbook pve.mobility.export -e layouts=guests.yml
 #
 # The token needs the feature audit.
 #
@@ -16,6 +17,7 @@
 #
 # Variables, with defaults in parentheses (lists can be separated by commas):
 #   dest (cluster.yml): the file. A folder such as host_vars gets HOST.yml for each cluster.
+#   layouts: instead, a file with the node, storage and replicas of each guest, for guest_layout
 #   update (false): update the file, and keep its comments and your rules; needs
 #     ruamel.yaml
 #   overwrite (false): replace a file that differs
@@ -28,17 +30,19 @@
       pve.mobility.variables:
         takes:
           dest: cluster.yml
+          layouts: null
           update: false
           overwrite: false
       register: variables
 
     - name: Write the cluster to a file
       pve.mobility.export:
-        dest: "{{ variables.given.dest }}"
+        dest: "{{ omit if variables.given.layouts and dest is undefined else variables.given.dest }}"
+        layouts: "{{ variables.given.layouts or omit }}"
         update: "{{ variables.given['update'] }}"
         overwrite: "{{ variables.given.overwrite }}"
       register: exported
 
     - name: Show the file, its changes, and what could be standardised
       ansible.builtin.debug:
-        msg: "{{ ['Cluster file: ' ~ exported.dest] + exported.changes | default([]) + exported.notes }}"
+        msg: "{{ [('Layouts: ' if variables.given.layouts else 'Cluster file: ') ~ exported.dest] + exported.changes | default([]) + exported.notes }}"

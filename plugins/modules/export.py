@@ -30,7 +30,13 @@ options:
       - The file. A folder gets C(HOST.yml), as C(host_vars) needs it.
       - In a play with several hosts, the name of the host is added to a name that does not have it.
     type: path
-    required: true
+  layouts:
+    description:
+      - A file for C(pve_layouts), with a line for each guest, for O(pve.mobility.guest_layout#module:layouts). What
+        would cause a step is left out, with a comment.
+      - Give this or O(dest).
+    type: path
+    version_added: 2.2.0
   update:
     description:
       - Whether to change in an existing file only what differs from the cluster. Comments, order and your own rules
@@ -61,7 +67,7 @@ changes:
   type: list
   elements: str
   sample: ["replication_rules: main: guests: added 101"]
-cluster: {description: The name of the cluster., returned: success, type: str, sample: demo}
+cluster: {description: The name of the cluster., returned: with O(dest), type: str, sample: demo}
 variables:
   description: The variables.
   returned: success

@@ -88,17 +88,22 @@ def read_plans(
     guests = for_each(guests, lambda name: _require_in_reach(seen, guests[name], wishes[name]))
     lists = GuestLists(session, seen, list(guests.values()))
     states = for_each(guests, lambda name: lists.state_of(guests[name]))
-    layouts = for_each(states, lambda name: _possible_layout(wishes[name], states[name]))
-    replicas = lists.read_replicas([states[name] for name in layouts])
+    replicas = lists.read_replicas(list(states.values()))
+    return for_each(
+        states, lambda name: plan_for(seen, states[name], wishes[name], replicas[guests[name].vmid])
+    ), errors
 
-    plans = {}
-    for name, layout in layouts.items():
-        state, guest, (config,) = states[name], guests[name], states[name].guest_configs
-        own = replicas[guest.vmid]
-        proven = [node for node, replica in own.items() if replica.proven and not replica.broken]
-        steps = plan_steps(state, guest, config, layout, proven)
-        plans[name] = LayoutPlan(seen, state, guest, config=config, layout=layout, replicas=own, steps=steps)
-    return plans, errors
+
+def plan_for(seen: Resources, state: ClusterState, wish: Wish, replicas: dict[str, Replica]) -> LayoutPlan:
+    """Return the plan for the one guest of a state.
+
+    :raises MobilityError: the wish cannot be true of this guest.
+    """
+    (guest,), (config,) = state.guests, state.guest_configs
+    layout = _possible_layout(wish, state)
+    proven = [node for node, replica in replicas.items() if replica.proven and not replica.broken]
+    steps = plan_steps(state, guest, config, layout, proven)
+    return LayoutPlan(seen, state, guest, config=config, layout=layout, replicas=replicas, steps=steps)
 
 
 def _require_each_once(guests: Mapping[str, Guest]) -> None:

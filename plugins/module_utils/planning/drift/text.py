@@ -47,7 +47,7 @@ def variable_lines(name: str, value: Any, names: Mapping[int, str]) -> Iterator[
         yield from (f"  {line}" for line in value.splitlines())
     elif isinstance(value, dict) and value and all(isinstance(item, dict) for item in value.values()):
         yield f"{name}:"
-        yield from (f"  {_flow_yaml(key)}: {_flow_yaml(item)}" for key, item in value.items())
+        yield from (f"  {flow_yaml(key)}: {flow_yaml(item)}" for key, item in value.items())
     elif isinstance(value, list) and isinstance(value[0], dict):
         yield f"{name}:"
         for rule in value:
@@ -55,7 +55,7 @@ def variable_lines(name: str, value: Any, names: Mapping[int, str]) -> Iterator[
             yield f"  - {first}"
             yield from (f"    {line}" for line in others)
     else:
-        yield f"{name}: {_flow_yaml(value)}"
+        yield f"{name}: {flow_yaml(value)}"
 
 
 def _rule_lines(rule: Mapping[str, Any], names: Mapping[int, str]) -> Iterator[str]:
@@ -65,9 +65,9 @@ def _rule_lines(rule: Mapping[str, Any], names: Mapping[int, str]) -> Iterator[s
             yield from _guest_lines(value, names)
         elif key == "per_replica":
             yield f"{key}:"
-            yield from (f"  - {_flow_yaml(item)}" for item in value)
+            yield from (f"  - {flow_yaml(item)}" for item in value)
         else:
-            yield f"{key}: {_flow_yaml(value)}"
+            yield f"{key}: {flow_yaml(value)}"
 
 
 def _guest_lines(vmids: Sequence[int], names: Mapping[int, str]) -> Iterator[str]:
@@ -76,7 +76,7 @@ def _guest_lines(vmids: Sequence[int], names: Mapping[int, str]) -> Iterator[str
     A long list has a line for each guest, so that one that comes or goes changes one line.
     """
     if len(vmids) <= GUESTS_IN_A_LINE:
-        yield f"guests: {_flow_yaml(list(vmids))}{_names_comment(vmids, names)}"
+        yield f"guests: {flow_yaml(list(vmids))}{_names_comment(vmids, names)}"
         return
     yield "guests:"
     for vmid in vmids:
@@ -93,12 +93,12 @@ def join_guest_names(vmids: Sequence[int], names: Mapping[int, str]) -> str:
     return ", ".join(printable_line(names[vmid]) for vmid in vmids)
 
 
-def _flow_yaml(value: Any) -> str:
+def flow_yaml(value: Any) -> str:
     """Format a value as YAML on one line."""
     if isinstance(value, dict):
-        return "{" + ", ".join(f"{_flow_yaml(key)}: {_flow_yaml(item)}" for key, item in value.items()) + "}"
+        return "{" + ", ".join(f"{flow_yaml(key)}: {flow_yaml(item)}" for key, item in value.items()) + "}"
     if isinstance(value, list):
-        return "[" + ", ".join(map(_flow_yaml, value)) + "]"
+        return "[" + ", ".join(map(flow_yaml, value)) + "]"
     return _quote_if_needed(value) if isinstance(value, str) else str(value).lower()
 
 

@@ -1,0 +1,70 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""``export`` writes the layouts of all guests, and a task with them changes nothing."""
+
+import pytest
+import yaml
+
+from tests.helpers.by_token import succeeds
+from tests.helpers.harness import running_lab
+from tests.helpers.recovery_case import kill
+from tests.helpers.wire import scratch
+from tests.integration.api.site import Site, ok
+from tests.integration.layout.test_many import CT, STORAGES, VM, cluster
+
+pytestmark = pytest.mark.plain_cluster("disks")
+
+ON_ZFS = {"node": "pve1", "memory": "1G", "disk": "tank:1G"}
+GUESTS = {
+    100: ON_ZFS | {"name": "web", "replicate": {"pve2": {"schedule": "*/5", "rate": 50}}},
+    101: ON_ZFS | {"name": "db", "replicate": ["pve2"], "ha": True},
+    102: ON_ZFS | {"name": "paused", "replicate": {"pve2": {"disable": True}}},
+    103: {"node": "pve2", "name": "no", "disks": {"scsi0": "fast:1G", "scsi1": "nfs:1G"}},
+    104: VM | {"node": "pve2", "name": "twin"},
+    105: VM | {"node": "pve2", "name": "twin", "running": False},
+    106: VM | {"node": "pve2", "name": "2024"},
+    107: CT | {"node": "pve3", "name": "1e3"},
+}
+
+
+def exported(lab):
+    with scratch():
+        result = succeeds(lab, "export_info", layouts=True, features=["audit"], shells=False)
+        layouts = yaml.safe_load(result["text"])["pve_layouts"]
+        assert layouts == result["variables"]["pve_layouts"]
+        assert not succeeds(lab, "guest_layout", layouts=layouts, allow_stop=True)["changed"]
+    return layouts, result["text"]
+
+
+def test_each_guest_has_a_line_without_what_would_cause_a_step():
+    layouts, text = exported(cluster(GUESTS))
+    on_nfs = {"node": "pve2", "storage": "nfs", "replicas": []}
+    assert layouts == {
+        "web": {"node": "pve1", "storage": "tank", "replicas": ["pve2"], "schedule": "*/5", "rate": 50},
+        "db": {"node": "pve1", "storage": "tank"},
+        "paused": {"node": "pve1", "storage": "tank"},
+        "no": {"node": "pve2", "storage": {"scsi0": "fast", "scsi1": "nfs"}, "replicas": []},
+        **dict.fromkeys((104, 105, 106), on_nfs),
+        "1e3": {"node": "pve3", "storage": "tank", "replicas": []},
+    }
+    assert "# replicas: [pve2] is left out, because the task would restrict HA to pve1 and pve2." in text
+
+
+def test_the_guests_of_a_dead_node_are_left_out():
+    layouts, text = exported(kill(cluster({vmid: GUESTS[vmid] for vmid in (103, 107)}), "pve3"))
+    assert list(layouts) == ["no"] and "pve3, which is offline" in text
+
+
+@pytest.mark.long
+@pytest.mark.own_lab
+def test_the_playbook_only_writes_that_file_and_keeps_an_edited_one(tmp_path):
+    with running_lab({"nodes": ["pve1", "pve2"], "storages": STORAGES, "guests": {100: GUESTS[100]}}) as lab:
+        site, file = Site(lab, tmp_path), tmp_path / "guests.yml"
+        words = ("pve.mobility.export", "-e", "layouts=guests.yml")
+        ok(site.run(*words))
+        written = file.read_text()
+        assert "  web: {node: pve1" in written and not (tmp_path / "cluster.yml").exists()
+        file.write_text(edited := written.replace("[pve2]", "[]"))
+        assert "overwrite=true" in site.run(*words) and file.read_text() == edited
+        ok(site.run(*words, "-e", "overwrite=true"))
+        assert file.read_text() == written
