@@ -48,6 +48,9 @@ def done_by_hand(case, order):
         costs.append("it was without a replica")
     if administrator.replicas and not after.volumes:
         costs.append("its replicas are empty")
+    shared = (mark for mark in before.in_use if None in before.holders[mark])
+    if administrator.replicas and any(after.holders.get(mark) == {administrator.node} for mark in shared):
+        costs.append("nothing copies a disk that has left shared storage")
     if costs:
         raise Stuck("; ".join(costs))
     return lab

@@ -41,6 +41,7 @@ def test_a_refusal_that_prevents_a_loss_is_not_false():
         ({"replicas": ["pve1"]}, {"ha": False}, "it was without a replica"),
         ({"storage": "fast"}, {"type": "ct"}, "cannot move volumes of a running container"),
         ({"storage": "fast"}, {"cloudinit": "tank"}, "vm-100-cloudinit is left behind"),
+        ({"storage": "tank"}, {"scsi1": "ceph:1G,replicate=0", "ha": False}, "nothing copies a disk"),
     ],
 )
 def test_what_the_steps_by_hand_cost_is_noticed(wish, guest, reason):
