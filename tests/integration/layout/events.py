@@ -17,68 +17,69 @@ FENCING_S = 200
 LONGEST_RUN_S = 3600
 
 
-def jobs_of(lab):
-    return of_guest(lab.cluster, GUEST)
+def jobs_of(lab, vmid=GUEST):
+    return of_guest(lab.cluster, vmid)
 
 
-def home_of(lab):
-    return lab.cluster.nodes[lab.cluster.guest(GUEST).node]
+def home_of(lab, vmid=GUEST):
+    return lab.cluster.nodes[lab.cluster.guest(vmid).node]
 
 
 def dead_nodes(lab):
     return [node for node in lab.cluster.nodes.values() if not node.powered]
 
 
-def is_busy(lab):
+def is_busy(lab, vmid=GUEST):
     """Return whether a job runs, or the guest is locked."""
-    is_locked = "lock" in lab.cluster.config(lab.cluster.guest(GUEST)).current
-    return is_locked or any("pid" in state for state in home_of(lab).replication_state.values())
+    is_locked = "lock" in lab.cluster.config(lab.cluster.guest(vmid)).current
+    return is_locked or any("pid" in state for state in home_of(lab, vmid).replication_state.values())
 
 
 def run_jobs(lab):
     """Let each enabled job run now, whatever its schedule, and wait for its end."""
     _wait_while_busy(lab)
-    for state in home_of(lab).replication_state.values():
-        state["last_try"] = 0
+    for node in lab.cluster.nodes.values():
+        for state in node.replication_state.values() if node.up else ():
+            state["last_try"] = 0
     lab.advance(65 - lab.engine.now % 60)
     _wait_while_busy(lab)
 
 
 def _wait_while_busy(lab):
     end = lab.now + LONGEST_RUN_S
-    while is_busy(lab) and lab.now < end:
+    while lab.now < end and any(home_of(lab, vmid).up and is_busy(lab, vmid) for vmid in lab.cluster.fs.vmlist):
         lab.advance(5)
 
 
-def _type(lab, line):
+def _type(lab, vmid, line):
     """Type a command on the guest's node, or on another if that is dead."""
-    node = home_of(lab) if home_of(lab).up else lab.cluster.nodes[lab.first_node]
+    node = home_of(lab, vmid) if home_of(lab, vmid).up else lab.cluster.nodes[lab.first_node]
     execute(lab.cluster, node, ["sh", "-c", line])
 
 
-def _chosen(lab, which):
+def _chosen(lab, which, vmid):
     """:param which: a number that picks one job, or ``all``."""
-    jobs = jobs_of(lab)
+    jobs = jobs_of(lab, vmid)
     return jobs if which == "all" or not jobs else [jobs[which % len(jobs)]]
 
 
-def failover(lab, favourite):
+def failover(lab, favourite, vmid=GUEST):
     """The guest's node dies. HA takes its favourite if the rules allow that; without HA, the operator does."""
-    cluster, guest = lab.cluster, lab.cluster.guest(GUEST)
+    cluster, guest = lab.cluster, lab.cluster.guest(vmid)
     if dead_nodes(lab) or guest.node == favourite:
         return
     ran = cluster.is_running(guest)
-    cluster.power_off(home_of(lab))
+    cluster.power_off(home_of(lab, vmid))
     lab.first_node = favourite
-    if f": {GUEST}" in (cluster.fs.read("ha/resources.cfg") or ""):
+    if f": {vmid}" in (cluster.fs.read("ha/resources.cfg") or ""):
         with mock.patch.object(Usage, "scores", lambda usage, _sid: {name: name != favourite for name in usage.online}):
             lab.advance(FENCING_S)
         return
     lab.advance(30)
     folder, tool = ("qemu-server", "qm") if guest.type == "qemu" else ("lxc", "pct")
-    _type(lab, f"mv /etc/pve/nodes/{guest.node}/{folder}/{GUEST}.conf /etc/pve/nodes/{favourite}/{folder}/")
+    _type(lab, vmid, f"mv /etc/pve/nodes/{guest.node}/{folder}/{vmid}.conf /etc/pve/nodes/{favourite}/{folder}/")
     if ran:
-        _type(lab, f"{tool} start {GUEST}")
+        _type(lab, vmid, f"{tool} start {vmid}")
     lab.advance(70)
 
 
@@ -91,33 +92,33 @@ def node_returns(lab, seconds=0):
         lab.advance(20 + seconds)
 
 
-def job_is_disabled(lab, which):
-    for job in _chosen(lab, which):
+def job_is_disabled(lab, which, vmid=GUEST):
+    for job in _chosen(lab, which, vmid):
         lab.put(f"/cluster/replication/{job.id}", {"disable": 1})
 
 
-def job_fails_once(lab):
-    with failing(lab, {"task": "replicate", "vmid": GUEST, "phase": "disks", "effect": {"fail": "Broken pipe"}}):
+def job_fails_once(lab, vmid=GUEST):
+    with failing(lab, {"task": "replicate", "vmid": vmid, "phase": "disks", "effect": {"fail": "Broken pipe"}}):
         run_jobs(lab)
 
 
-def job_loses_its_base(lab, which):
+def job_loses_its_base(lab, which, vmid=GUEST):
     """Somebody destroys the snapshots that a target has in common with the guest, so that its job fails for good."""
-    for job in _chosen(lab, which):
+    for job in _chosen(lab, which, vmid):
         shared = {
             snapshot.guid
-            for node, _place, volume in marks.volumes(lab)
+            for node, _place, volume in marks.volumes(lab, vmid)
             if node == job.target
             for snapshot in volume.snapshots
         }
-        for volume in marks.own_volumes(lab).values():
+        for volume in marks.own_volumes(lab, vmid).values():
             volume.snapshots = [snapshot for snapshot in volume.snapshots if snapshot.guid not in shared]
     run_jobs(lab)
 
 
-def disk_is_moved(lab, disk, storage, delete):
-    guest = lab.cluster.guest(GUEST)
-    path = f"/nodes/{guest.node}/{guest.type}/{GUEST}"
+def disk_is_moved(lab, disk, storage, delete, vmid=GUEST):
+    guest = lab.cluster.guest(vmid)
+    path = f"/nodes/{guest.node}/{guest.type}/{vmid}"
     action, key = ("move_disk", "disk") if guest.type == "qemu" else ("move_volume", "volume")
     answer = lab.request("POST", f"{path}/{action}", {key: disk, "storage": storage, "delete": int(delete)})
     if answer.status == 200:

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from functools import cache, cached_property
 
 from pve_lab.guests.replication.jobs import replicatable_volumes
+from tests.helpers.client import Lab
 from tests.helpers.wire import scratch
 from tests.integration.layout import events, marks
 from tests.integration.layout.past import draw, state_of
@@ -48,16 +49,16 @@ class Stock:
         return {mark for mark, nodes in self.holders.items() if nodes - self.dead}
 
 
-def stock_of(lab):
-    cluster, guest = lab.cluster, lab.cluster.guest(GUEST)
-    jobs = [job for job in events.jobs_of(lab) if not job.removal]
-    states = {job.id: events.home_of(lab).replication_state.get(job.id, {}) for job in jobs if not job.disabled}
+def stock_of(lab, vmid=GUEST):
+    cluster, guest = lab.cluster, lab.cluster.guest(vmid)
+    jobs = [job for job in events.jobs_of(lab, vmid) if not job.removal]
+    states = {job.id: events.home_of(lab, vmid).replication_state.get(job.id, {}) for job in jobs if not job.disabled}
     volumes = replicatable_volumes(cluster, guest, cluster.config(guest), quiet=True)
     unused = {value for key, value in cluster.config(guest).current.items() if key.startswith("unused")}
     return Stock(
-        holders=marks.holders(lab),
-        in_use=marks.marks_in_use(lab),
-        own={mark for volume in marks.own_volumes(lab).values() for mark in volume.data.split()},
+        holders=marks.holders(lab, vmid),
+        in_use=marks.marks_in_use(lab, vmid),
+        own={mark for volume in marks.own_volumes(lab, vmid).values() for mark in volume.data.split()},
         jobs={job.id: job.target for job in jobs},
         disabled={job.id for job in jobs if job.disabled},
         working={name for name, state in states.items() if state.get("last_sync") and not state["fail_count"]},
@@ -67,35 +68,43 @@ def stock_of(lab):
     )
 
 
-def after_runs(lab):
-    """Return the stock when the jobs have run. One that fails gets a second try."""
+def after_runs(lab, vmids):
+    """Return the stock of each guest when the jobs have run. One that fails gets a second try."""
     events.run_jobs(lab)
-    if stock_of(lab).errors or any(job.removal for job in events.jobs_of(lab)):
+    if any(stock_of(lab, vmid).errors or any(job.removal for job in events.jobs_of(lab, vmid)) for vmid in vmids):
         events.run_jobs(lab)
-    return stock_of(lab)
+    return {vmid: stock_of(lab, vmid) for vmid in vmids}
 
 
+@dataclass
 class Future:
-    """Lets time pass on a lab. :ivar soon: its stock while dead nodes stay off. :ivar later: when they are back."""
+    """:ivar soon: the stock of a guest while dead nodes stay off. :ivar later: when they are back."""
 
-    def __init__(self, lab):
-        self.lab = lab
-        self.soon = self.later = after_runs(lab)
-        if self.soon.dead:
-            events.node_returns(lab)
-            self.later = after_runs(lab)
+    lab: Lab
+    vmid: int
+    soon: Stock
+    later: Stock
 
     @cached_property
     def able(self):
         """The jobs that work, or would if somebody enabled them."""
         for name in self.later.disabled:
             self.lab.put(f"/cluster/replication/{name}", {"disable": 0})
-        return after_runs(self.lab).working
+        return after_runs(self.lab, [self.vmid])[self.vmid].working
 
 
-def without_task(story):
+def futures(lab, vmids):
+    """Let time pass, and return what becomes of each guest."""
+    soon = later = after_runs(lab, vmids)
+    if events.dead_nodes(lab):
+        events.node_returns(lab)
+        later = after_runs(lab, vmids)
+    return {vmid: Future(lab, vmid, soon[vmid], later[vmid]) for vmid in vmids}
+
+
+def without_task(story, vmids):
     with scratch():
-        return Future(story.start())
+        return futures(story.start(), vmids)
 
 
 def consented(before, accepted):
@@ -133,8 +142,9 @@ def broken_jobs(kept, before, after, control):
             yield f"job {name} is broken for good: {_cause(error)}"
 
 
-def lost_replicas(story, before, after, control):
-    if story.is_nightly and len(after.jobs) < min(len(before.jobs), len(story.case.wish["replicas"])):
+def lost_replicas(nightly, before, after, control):
+    """:param nightly: the replicas of a wish that is unchanged; none for a new wish."""
+    if len(after.jobs) < min(len(before.jobs), len(nightly)):
         yield "an unchanged wish has cost a replica"
     if before.jobs and after.volumes and not after.working and control().later.working and control().later.volumes:
         yield "no replica works any more"
@@ -155,8 +165,8 @@ def wants_replica(story):
 class Handover:
     """Looks after each write whether the last working replica goes while no other node has as much."""
 
-    def __init__(self, lab, before):
-        self.lab, self.before, self.kept = lab, before, set(before.jobs)
+    def __init__(self, lab, before, vmid=GUEST):
+        self.lab, self.vmid, self.before, self.kept = lab, vmid, before, set(before.jobs)
         alive = {name for name, node in lab.cluster.nodes.items() if node.up}
         targets = {before.jobs[name] for name in before.working} & alive
         complete = (name for name in targets if all(lab.cluster.storages.find(volid, name) for volid in before.volumes))
@@ -170,11 +180,11 @@ class Handover:
 
     def look(self):
         self.writes += 1
-        now = stock_of(self.lab)
+        now = stock_of(self.lab, self.vmid)
         has_gone = (self.kept - now.jobs.keys()) & self.before.working
         self.kept &= now.jobs.keys()
         if has_gone and self.copies and now.volumes == self.before.volumes:
-            others = [marks.marks_on(self.lab, target) for target in now.jobs.values()]
+            others = [marks.marks_on(self.lab, target, self.vmid) for target in now.jobs.values()]
             self.is_early |= not any(copy <= other for copy in self.copies for other in others)
 
 
@@ -212,9 +222,9 @@ def judge(story, tell=lambda _text: None):
     tell(f"after the tasks: {state_of(lab)}")
     if not handover.writes and stock_of(lab) == before:
         return end, []
-    future = Future(lab)
+    future = futures(lab, [GUEST])[GUEST]
     tell(f"later: {state_of(lab)}")
-    control = cache(lambda: without_task(story))
+    control = cache(lambda: without_task(story, [GUEST])[GUEST])
     wrong = list(lost_data(before, future, control, accepted))
     may_break = FULL_POOL in accepted or any("for good" in refusal for refusal in ends[:-1])
     if not may_break:
@@ -222,7 +232,7 @@ def judge(story, tell=lambda _text: None):
     # The consent to a job that may break is none to the removal of another.
     is_given_up = LAST_REPLICA in accepted or (may_break and handover.kept == before.jobs.keys())
     if wants_replica(story) and not is_given_up:
-        wrong += lost_replicas(story, before, future.later, control)
+        wrong += lost_replicas(story.case.wish["replicas"] if story.is_nightly else (), before, future.later, control)
         wrong += ["a working replica has gone before its successor had its data"] * handover.is_early
     return end, [f"{story.tasks[0][0]}: {fault}" for fault in wrong]
 

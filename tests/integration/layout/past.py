@@ -81,7 +81,7 @@ def draw(seed):
     add_disks(rng, guest, now["storage"])
     kind = rng.choice([*["nightly"] * 5, *["near"] * 10, "pool", "pool", "successor"])
     wish = _nightly_wish(rng, now) if kind == "nightly" else _near_wish(rng, case, now)
-    past = _past(rng, case.cluster["nodes"], now, boot)
+    past = draw_past(rng, case.cluster["nodes"], now, boot)
     if kind == "pool" and now["replicas"]:
         wish = {"storage": "fast" if now["storage"] == "tank" else "tank", "allow_stop": True}
         past = rng.choice([past, (("job_fails_once",),), (_kill(rng),)])
@@ -127,7 +127,7 @@ def _kill(rng):
     return KILL, rng.randint(1, 8), rng.choice([0, 3, 200])
 
 
-def _past(rng, names, now, boot):
+def draw_past(rng, names, now, boot):
     others = [name for name in names if name != now["node"]]
     which = rng.choice([0, 1, "all"])
     storage = rng.choice([name for name in ("tank", "fast", "ceph", "ceph") if name != now["storage"]])

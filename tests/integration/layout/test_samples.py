@@ -4,7 +4,7 @@
 
 import pytest
 
-from tests.integration.layout import losses, past, ways, wishes
+from tests.integration.layout import crowds, draw_crowds, losses, past, ways, wishes
 
 FOUND_LOSSES = (9, 20, 40, 48, 65, 67, 83, 84, 169, 315, 362, 391, 392, 463, 483, 498, 510, 572, 586, 2590)
 FOUND_WAYS = (3, 19, 46, 73, 76)
@@ -28,3 +28,7 @@ def test_the_three_ways_agree():
 
 def test_a_layout_only_counts_on_nodes_where_the_guest_can_start():
     assert_all_are_right([*FOUND_SCARCE, *range(10, 15)], wishes.draw_scarce, wishes.judge)
+
+
+def test_one_task_for_many_guests_costs_none_of_them_anything():
+    assert_all_are_right(range(4), draw_crowds.draw, crowds.judge)

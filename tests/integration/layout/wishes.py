@@ -76,15 +76,15 @@ def draw(seed):
         if rng.random() < 0.4:
             storages[name]["nodes"] = sorted(rng.sample(names, rng.randint(1, len(names) - 1)))
     is_managed = rng.random() < 0.5
-    now = _place(rng, names, storages, is_managed)
-    guest = _guest(rng, now, is_managed)
+    now = draw_place(rng, names, storages, is_managed)
+    guest = draw_guest(rng, now, is_managed)
     release = rng.choice(["8.4", "9.2", "9.2", "9.3"])
     ha = {"settled": True} | (_rule(rng, names, now, guest, release) if is_managed else {})
     other = {"node": now["node"], "memory": "512M", "disk": "ceph:1G", "ha": True}
     cluster = {"node_defaults": {"release": release}, "nodes": names, "storages": storages, "ha": ha}
     cluster["guests"] = {GUEST: guest, 101: other}
 
-    wish = _place(rng, names, storages, is_managed)
+    wish = draw_place(rng, names, storages, is_managed)
     if wish["storage"] != now["storage"] and wish["storage"] != "ceph" and rng.random() < 0.15:
         storages[wish["storage"]]["per_node"] = {rng.choice([wish["node"], *wish["replicas"]]): {"used": "99G"}}
     if wish["replicas"] and rng.random() < 0.3:
@@ -105,7 +105,7 @@ def draw_scarce(seed):
     return replace(case, cluster=cluster, able=tuple(able))
 
 
-def _place(rng, names, storages, is_managed):
+def draw_place(rng, names, storages, is_managed):
     storage = rng.choice(["tank", "tank", "fast", "fast", "ceph", "ceph", *["thin"] * (not is_managed)])
     able = storages[storage].get("nodes", names)
     node = rng.choice(able)
@@ -114,7 +114,7 @@ def _place(rng, names, storages, is_managed):
     return {"node": node, "storage": storage, "replicas": sorted(rng.sample(others, min(number, len(others))))}
 
 
-def _guest(rng, place, is_managed):
+def draw_guest(rng, place, is_managed):
     storage = place["storage"]
     guest = {"node": place["node"], "memory": "512M", "ha": is_managed, "running": rng.random() < 0.85}
     if is_managed:
@@ -144,10 +144,10 @@ def _rule(rng, names, place, guest, release):
     return {"rules": {name: rule}}
 
 
-def place_of(lab):
+def place_of(lab, vmid=GUEST):
     """Return the node of the guest, its disks, the targets of its jobs, and where it runs."""
-    stock = take_stock(lab.cluster)[GUEST]
-    jobs = (job for job in lab.get("/cluster/replication") if job["guest"] == GUEST and not job.get("remove_job"))
+    stock = take_stock(lab.cluster)[vmid]
+    jobs = (job for job in lab.get("/cluster/replication") if job["guest"] == vmid and not job.get("remove_job"))
     return stock.node, stock.disks, sorted(job["target"] for job in jobs), stock.runs_on
 
 
