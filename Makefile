@@ -15,6 +15,7 @@ COLLECTIONS ?=
 WITHOUT_ZFS ?=
 OPTIONS     ?=
 SEED        ?=
+PARTS   ?= lint-rest lint-ansible integration acceptance real zfs sanity molecule package
 PAIRS   ?= 3.11 core 3.12 core-2.20 3.12 core 3.13 core 3.13 core-2.22
 
 ENTER = @PYTHON='$(PYTHON)' sh tools/enter.sh
@@ -69,7 +70,7 @@ test:
 	$(ENTER) dev python -m tools.check lint-quick unit
 
 test-rest:
-	$(ENTER) dev python -m tools.check lint-rest lint-ansible integration acceptance real zfs sanity molecule package
+	$(ENTER) dev python -m tools.check $(PARTS)
 
 test-all:
 	$(ENTER) dev python -m tools.check

@@ -17,6 +17,23 @@ INTERNAL = "Internal - "
 """Begins the short description of a module that only the playbooks and roles call."""
 CORE_MODULES = ("migrate", "move_disk", "replication_job", "guest_layout", "preflight")
 CORE_ROLES = ("rolling_upgrade", "zfs_storage", "migration_network")
+JOBS = {
+    "Drain and upgrade nodes": (
+        "drain cluster_ready node_maintenance node_packages node_packages_info node_restart node_identity_info"
+        " upgrade_plan upgrade_report"
+    ),
+    "Manage storages and networks": (
+        "drain_storage zfs_storage zfs_storage_info zfs_info cluster_options migration_network_info"
+    ),
+    "Replicate and recover": (
+        "replication_policy replication_info failover_info failover_drill recover_node offsite_jobs offsite_info"
+        " offsite_note offsite_restore"
+    ),
+    "Keep a cluster as code": "export export_info drift_info apply",
+    "Migrate from elsewhere": "remote_migrate import_vm import_wave",
+    "Log in and watch": "api_access cluster_info status_info follow",
+}
+"""The other modules, by their job."""
 _SECTION = re.compile(r"(?<=<!-- Written by python -m tools\.contents -->\n).*?(?=<!-- end -->)", re.DOTALL)
 
 
@@ -28,8 +45,11 @@ def pages() -> dict[Path, str]:
     lines = ["", "## The core", ""]
     lines += _table("Module", [modules.pop(name) for name in CORE_MODULES])
     lines += _table("Role", [roles.pop(name) for name in CORE_ROLES])
-    lines += ["## Everything else", ""]
-    lines += [*_table("Playbook", _playbooks()), *_table("Role", roles.values()), *_table("Module", modules.values())]
+    lines += ["## Playbooks and other roles", ""]
+    lines += [*_table("Playbook", _playbooks()), *_table("Role", roles.values()), "## Other modules, by job", ""]
+    for job, names in JOBS.items():
+        lines += _table(job, [modules.pop(name) for name in names.split()])
+    assert not modules, f"Add {', '.join(modules)} to JOBS."
     lines += ["Only the playbooks and roles call these modules.", "", *_table("Internal module", internal)]
     return {
         file: _SECTION.sub("\n".join(rows).replace("\\", r"\\") + "\n", file.read_text(encoding="utf-8"))

@@ -30,7 +30,17 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [test, test-rest]
+        target:
+          - test
+          - test-rest PARTS=lint-rest
+          - test-rest PARTS=lint-ansible
+          - test-rest PARTS=integration
+          - test-rest PARTS=acceptance
+          - test-rest PARTS=real
+          - test-rest PARTS=zfs
+          - test-rest PARTS=sanity
+          - test-rest PARTS=molecule
+          - test-rest PARTS=package
     steps:
       - uses: actions/checkout@v4
         # The witness takes releases from the history.

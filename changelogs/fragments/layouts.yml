@@ -1,3 +1,6 @@
+---
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
 minor_changes:
   - guest_layout - ``layouts`` takes many guests, with one plan, and works side by side. ``storage`` may name each disk.
     ``bwlimit``, ``stop_timeout`` and ``parallel`` are new.

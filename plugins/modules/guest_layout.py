@@ -59,7 +59,7 @@ options:
     type: raw
   replicas:
     description:
-      - The other nodes that keep a replica; V([]) for none. The guest's own node may be in the list too.
+      - The nodes that have the guest's data, with or without its own; V([]) for no replica.
       - Disabled jobs to these nodes are enabled, and a job that keeps failing fails the task.
     type: list
     elements: str
@@ -110,7 +110,7 @@ EXAMPLES = r"""
     guest: mail
     node: pve2
     storage: tank
-    replicas: [pve1]
+    replicas: [pve1, pve2]
 
 - name: Put it on Ceph, where it needs no replica, and the proxy on pve1
   pve.mobility.guest_layout:

@@ -11,7 +11,7 @@ from itertools import pairwise
 import pytest
 
 from pve_lab.source import SHIPPED
-from tests.helpers.examples import pieces
+from tests.helpers.examples import missing, pieces
 from tests.helpers.harness import running_lab
 from tests.integration.api.site import Site, ok
 from tools.area import CHECKOUT
@@ -100,6 +100,9 @@ def test_the_other_commands_of_the_readme(tmp_path, login):
     _upgrade, *others = commands(README)
     with running_lab(SHIPPED["three-nodes"], speed=100.0) as lab:
         user = User(lab, tmp_path, login)
+        (console,) = (piece.text for piece in pieces(README) if piece.kind == "console")
+        check, plan = console.removeprefix("$ ").split("\n", 1)
+        assert missing(plan, user.type(check).text) == []
         said = [user.type(command) for command in others]
         assert "pve1 is empty" in said[-1]
         back = f"{others[-1]} -e state=returned"

@@ -10,7 +10,6 @@ import yaml
 
 from tests.helpers.by_token import fails, succeeds
 from tests.helpers.client import Lab
-from tests.helpers.examples import pieces
 from tests.helpers.harness import HUNG, controller, inventory_of, run, running_lab
 from tests.helpers.upgrade_job import Job
 from tests.helpers.wire import connected, scratch
@@ -95,8 +94,8 @@ def test_a_bare_tag_gets_its_key():
 
 
 @pytest.mark.parametrize("before", [{}, {"replicate": ["pve2"]}], ids=str)
-def test_the_tasks_of_the_readme_are_idempotent_for_one_vm(before):
-    [text] = [piece.text for piece in pieces(CHECKOUT / "README.md") if "pve.mobility.move_disk:" in piece.text]
+def test_the_three_tasks_by_hand_are_idempotent_for_one_vm(before):
+    text = (CHECKOUT / "tests/releases/2.1.0/readme.yml").read_text()
     storages = {name: {"type": "zfspool", "pool": name, "content": "images"} for name in ("old", "tank")}
     lab = Lab.from_dict({"nodes": NODES, "storages": storages, "guests": {100: VM | {"disk": "old:1G"} | before}})
     for is_first in (True, False):

@@ -3,7 +3,6 @@
 """Runs everyday work through ``ansible-playbook`` with each login, before and after pve-manager 9.2.33."""
 
 import os
-import re
 import tempfile
 from pathlib import Path
 
@@ -93,8 +92,7 @@ class Operator:
     # Each kind of work returns whether it has reached its goal.
 
     def readme(self):
-        section = (CHECKOUT / "README.md").read_text(encoding="utf-8").partition("## A playbook")[2]
-        (self.folder / "site.yml").write_text(re.search(r"```yaml\n(.*?)```", section, re.S)[1])
+        (self.folder / "site.yml").write_text((CHECKOUT / "tests/releases/2.1.0/readme.yml").read_text())
         self.play("site.yml")
         is_moved = self.lab.api("/nodes/pve3/qemu/103/config")["scsi0"].startswith("tank:")
         return is_moved and self.running_on("pve2") == [102] and len(self.lab.api("/cluster/replication")) == 1

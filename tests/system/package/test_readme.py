@@ -8,7 +8,6 @@ import os
 import shutil
 import signal
 import subprocess
-import textwrap
 import time
 from pathlib import Path
 
@@ -53,10 +52,11 @@ def upgrade_brings_the_guests_back(folder: Path, command: str) -> None:
 def test_the_commands_of_the_readme_work(tmp_path: Path) -> None:
     folder = Path(shutil.copytree(sync(), tmp_path / "mobility"))
     subprocess.run("git init -q && git add -A", shell=True, cwd=folder, check=True)
-    install, inventory, upgrade, make, playbook, layout, lab, commands = (piece.text for piece in pieces(README))
+    blocks = (piece.text for piece in pieces(README) if piece.kind in ("bash", "yaml"))
+    install, inventory, upgrade, make, playbook, lab, commands = blocks
     demo, test = make.splitlines()
     assert test in (CHECKOUT / ".ci/run").read_text().splitlines()
-    (folder / "site.yml").write_text(playbook + textwrap.indent(layout, "    "), encoding="utf-8")
+    (folder / "site.yml").write_text(playbook, encoding="utf-8")
     (folder / "nodes.yml").write_text(inventory, encoding="utf-8")
     install += "ansible-playbook pve.mobility.audit --syntax-check\n"
     install += "ansible -i nodes.yml pve_nodes --list-hosts | grep pve3\n"

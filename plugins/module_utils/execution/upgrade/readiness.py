@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Asks whether nodes may be away and whether they are back, and waits for what passes by itself."""
+"""Asks whether nodes may be away and whether they are back, and waits for temporary obstacles to end."""
 
 from __future__ import annotations
 

@@ -140,7 +140,11 @@ def propose_rules(wishes: Mapping[str, Wish], rules: Iterable[HaRule], *, alone:
             rule = by_id.get(name, HaRule(name, NODES))
             is_free = name not in written and all(wishes.get(other, ("", ()))[1] == nodes for other in rule.sids)
             given = ranks if is_free else written.get(name, rule.nodes)
-            if rule.type == NODES and (is_free or name in written or not rule.disabled) and _may_join(given, ranks, home):
+            if (
+                rule.type == NODES
+                and (is_free or name in written or not rule.disabled)
+                and _may_join(given, ranks, home)
+            ):
                 written[name], chosen[sid] = given, name
                 break
 
