@@ -9,6 +9,7 @@ from unittest import mock
 
 from ansible_collections.pve.mobility.plugins.plugin_utils.inventory_shell import InventoryShell
 from tests.helpers.client import Lab
+from tests.helpers.ha_rules import places
 from tests.helpers.lab_host import LabHost
 from tests.helpers.wire import ACCESS, connected
 from tests.helpers.worker import run_task
@@ -17,13 +18,17 @@ from tests.integration.options.table import CLUSTER, OK, USUAL
 
 @dataclass
 class Run:
-    """:ivar writes: the parameters of each request that changes a guest or a job."""
+    """:ivar writes: the parameters of each request that changes a guest or a job.
+
+    :ivar ran: the guests that ran before.
+    """
 
     lab: Lab
     result: dict
     writes: list
     seconds: float
     folder: Path
+    ran: set
 
     @property
     def end(self):
@@ -43,7 +48,7 @@ def run(lab, module, given, folder, check=False):
     """:param given: options besides ``USUAL``. None takes one out, and a function gets the lab."""
     given = {name: value(lab) if callable(value) else value for name, value in given.items()}
     options = {name: value for name, value in (ACCESS | USUAL[module] | given).items() if value is not None}
-    began, writes, send = lab.now, [], lab.request
+    began, writes, send, ran = lab.now, [], lab.request, set(places(lab))
 
     def as_root(method, path, params=None, **more):
         if method != "GET" and path.startswith("/nodes/"):
@@ -57,4 +62,4 @@ def run(lab, module, given, folder, check=False):
     ):
         result = run_task(module, options | {"api_host": "pve1"}, check=check)
     assert "exception" not in result, result["exception"]
-    return Run(lab, result, writes, lab.now - began, folder)
+    return Run(lab, result, writes, lab.now - began, folder, ran)

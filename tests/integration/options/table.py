@@ -86,7 +86,8 @@ def finds(finding):
 
 
 def node_of(vmid):
-    return lambda run: places(run.lab).get(vmid)
+    """Where the guest runs, or where it is if it was off before."""
+    return lambda run: places(run.lab).get(vmid) if vmid in run.ran else run.lab.cluster.guest(vmid).node
 
 
 def ran(*types):
@@ -108,7 +109,8 @@ def moves_at_once(run):
 
 def storages(run):
     config = run.lab.cluster.config(run.lab.cluster.guest(100)).current
-    return " ".join(config[key].partition(":")[0] for key in ("scsi0", "scsi1", "unused0") if key in config)
+    keys = ("scsi0", "rootfs", "scsi1", "mp0", "unused0")
+    return " ".join(config[key].partition(":")[0] for key in keys if key in config)
 
 
 def jobs(key):
@@ -117,7 +119,7 @@ def jobs(key):
 
 def copies(run):
     names = sh(run.lab, "pve2", "zfs list -H -o name").split()
-    return sorted("kept" if "kept" in name else "replica" for name in names if "vm-100" in name)
+    return sorted("kept" if "kept" in name else "replica" for name in names if "-100-disk" in name)
 
 
 def first_move(key):
@@ -233,7 +235,7 @@ TABLE = {
             cluster=BESIDE,
             ends=("blocked", OK),
         ),
-        "wait": Row(False, still_runs("qmigrate"), False, True, SLOW),
+        "wait": Row(False, still_runs("qmigrate", "vzmigrate"), False, True, SLOW),
         "timeout": Row("30s", kind, None, "timeout", SLOW, ends=(OK, "timeout")),
         "on_timeout": Row(
             "cancel", still_runs("qmigrate"), True, False, SLOW | {"timeout": "30s"}, ends=("timeout", "timeout")
@@ -259,10 +261,24 @@ TABLE = {
             "7m", sent("timeout"), "180", "420", {"guest": "200", "disk": "all", "storage": "fast", "allow_stop": True}
         ),
         "preflight": Row(
-            "warn", ran("qmmove"), False, True, {"storage": "fast"}, FULL, SMALL_TARGET, ends=("blocked", OK)
+            "warn",
+            ran("qmmove", "move_volume"),
+            False,
+            True,
+            {"storage": "fast"},
+            FULL,
+            SMALL_TARGET,
+            ends=("blocked", OK),
         ),
         "accept": Row(
-            ["disk-space"], ran("qmmove"), False, True, {"storage": "fast"}, FULL, SMALL_TARGET, ends=("blocked", OK)
+            ["disk-space"],
+            ran("qmmove", "move_volume"),
+            False,
+            True,
+            {"storage": "fast"},
+            FULL,
+            SMALL_TARGET,
+            ends=("blocked", OK),
         ),
         "wait": Row(False, still_runs("qmmove"), False, True, SLOW),
         "timeout": Row("30s", kind, None, "timeout", SLOW, ends=(OK, "timeout")),

@@ -34,6 +34,9 @@ REFUSED = (OK, "invalid")
 ENDLESS = ("timeout", OK)
 FIVE = {"guests": CLUSTER["guests"] | {vmid: {"disk": "tank:20G"} for vmid in range(103, 106)}}
 OF_FIVE = {"guest": ["101-105"]}
+ALL_SHARED = {"disks": {"scsi0": "nas:4G", "scsi1": "nas:4G"}}
+SAN = {"type": "rbd", "pool": "vms", "content": "images,rootdir", "nodes": ["pve2", "pve3"]}
+SAN_OF_OTHERS = {"storages": CLUSTER["storages"] | {"san": SAN}}
 LIMITED = {"datacenter": {"bwlimit": {"default": 5120}}}
 SLOW_JOB = {"replicate": {"pve2": {"schedule": "02:00", "rate": 80}}}
 NO_MOVE = {"guest": None, "target": None}
@@ -129,7 +132,11 @@ VALUES = {
     "guest_layout": {
         "replicas": [Row([], copies, ["replica"], [], guest=REPLICA)],
         "rate": [Row(0, jobs("rate"), [80], [None], guest=SLOW_JOB)],
-        "storage": [Row({"scsi1": "fast"}, storages, "tank nas", "tank fast")],
+        "storage": [
+            Row({"scsi1": "fast"}, storages, "tank nas", "tank fast"),
+            Row("san", storages, "tank nas", "san san", {"node": "pve2"}, cluster=SAN_OF_OTHERS),
+            Row("san", storages, "nas nas", "san san", {"node": "pve2"}, ALL_SHARED, SAN_OF_OTHERS),
+        ],
         "bwlimit": [Row(0, takes_minutes, True, False, {"storage": "fast"}, cluster=LIMITED)],
         "parallel": [Row(0, moves_at_once, 1, 2, ON_TWO_NODES | {"parallel": 1}, cluster=SPREAD)],
         "timeout": [
