@@ -65,6 +65,9 @@ SCENES = {
     "upgrade-versions": (UPGRADE + " -e save_versions={folder}/versions.yml", None),
     "disk-stopping": ("pve.mobility.move_disk -e guest=dns -e storage=tank -e allow_stop=true", "/200/status/shutdown"),
     "pages-moving": ("pve.mobility.migrate -e guest=dns -e target=pve2", "/200/migrate"),
+    "layout-moved": ("to-zfs.yml", "/move_disk"),
+    "layout-copying": ("to-zfs.yml", "/cluster/replication"),
+    "layout-migrating": ("to-pve3.yml", "/cluster/replication"),
 }
 """The arguments of ansible-playbook, and after which writes to the API it is killed (see ``_written``)."""
 CLUSTERS = {
@@ -72,6 +75,7 @@ CLUSTERS = {
     "partners": HERE / "partners.yml",
     "balanced": HERE / "balanced.yml",
     "pages": HERE / "pages.yml",
+    "layout": HERE / "layouts.yml",
     "remote": "two-clusters",
     "auto": CHECKOUT / "docs" / "labs" / "installer.yml",
     **dict.fromkeys(("exported", "offsite", "apply"), HERE / "drifted.yml"),
@@ -84,6 +88,14 @@ zfs_storage_standard:
   tank: {pool: tank/vm, sparse: true}
 replication_rules:
   - {name: web, guests: [web], replicas: [pve1, pve2], schedule: "*/15"}
+""",
+    "to-zfs.yml": """
+- hosts: localhost
+  tasks: [pve.mobility.guest_layout: {guest: web, storage: tank, replicas: [pve2]}]
+""",
+    "to-pve3.yml": """
+- hosts: localhost
+  tasks: [pve.mobility.guest_layout: {guest: db, node: pve3}]
 """,
     "before.yml": """
 - copy: {content: "", dest: "{folder}/hook"}
