@@ -192,3 +192,19 @@ def test_an_unset_timeout_grows_by_a_first_copy(module, options):
     lab = in_large_steps(start(MANAGED, **WITH_HA))
     succeeds(lab, module, rate=8, **options)
     assert lab.now > 5000
+
+
+RULE = {"name": "all", "guests": {"vmids": [100]}, "replicas": ["pve1", "pve3"]}
+
+
+@pytest.mark.parametrize(
+    ("module", "options"),
+    [("replication_policy", {"rules": [RULE], "ha": "create"}), ("apply", {"wanted": {"replication_rules": [RULE]}})],
+)
+def test_the_first_copies_that_rules_await_leave_corosync_room(module, options):
+    lab = start(MANAGED, "*/15", **ONE_LINK)
+    succeeds(lab, "replication_job", guest="100", state="absent", accept=["ha-failover-lost"])
+    link = Watch(lab)
+    succeeds(lab, module, **options)
+    assert link.full_s < 60 and rates(lab) == []
+    assert [row["target"] for row in lab.get("/nodes/pve1/replication") if row["last_sync"]] == ["pve3"]

@@ -11,6 +11,7 @@ from typing import Any
 from ...api.errors import MobilityError
 from ...api.session import Session
 from ...checks.corosync_link import FLOODED
+from ...common.grouped import group_by_key
 from ...common.ignoring import ignoring
 from ...model.replication.jobs import ReplicationJob
 from ...planning.layout.wish import FOR_MIGRATION
@@ -61,6 +62,12 @@ class CopyRates(Report):
         """
         for job, rate in self._safe_rates(jobs, keys).items():
             self._loans_of(job).limit(job, rate)
+
+    def limit_first_copies(self, jobs: Iterable[ReplicationJob], accept: Collection[str]) -> None:
+        """Limit those of the existing jobs that have never run, unless the user accepts a full link."""
+        first = (job for job in jobs if not (job.last_sync or job.removing) and FLOODED.id not in accept)
+        for of_guest in group_by_key((job.guest, job) for job in first).values():
+            self.limit(of_guest)
 
     def lend(self, plan: GuestPlan, targets: Collection[str]) -> list[JobChange]:
         """Limit the first copies to these targets, and return the plan's due changes with their rates.

@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 from typing import Protocol
 
@@ -24,7 +24,10 @@ _FRESH_S = 60.0
 
 
 class RateLender(Protocol):
-    """What limits the first copies that ``replication_job`` awaits."""
+    """What limits the first copies that a task awaits."""
+
+    def limit_first_copies(self, jobs: Iterable[ReplicationJob], accept: Collection[str]) -> None:
+        """Limit those of the existing jobs that have never run."""
 
     def lend(self, plan: GuestPlan, targets: Collection[str]) -> list[JobChange]:
         """Limit the copies to these targets, and return the plan's due changes with their rates."""
