@@ -81,6 +81,14 @@ def test_a_wrong_entry_is_refused_before_any_change(entry, says):
     assert places(lab) == {100: "pve1", 101: "pve2"}
 
 
+@pytest.mark.parametrize("check", [True, False])
+def test_a_limit_that_ha_ignores_is_said_once_for_its_guests(check):
+    lab = cluster({vmid: VM | {"node": "pve1", "ha": vmid != 102} for vmid in (100, 101, 102)})
+    layouts = {"100": {}, "101": {}, "102": {}}
+    (warning,) = succeeds(lab, "guest_layout", layouts=layouts, node="pve2", bwlimit="50M", check=check)["warnings"]
+    assert "100 vm100 without bwlimit" in warning and "101" in warning and "102" not in warning
+
+
 def test_a_container_restarts_once_for_volumes_on_two_storages():
     volumes = {"rootfs": "nfs:1G", "mp0": "nfs:1G", "mp1": "nfs:1G"}
     lab = cluster({200: {"type": "ct", "node": "pve1", "disks": volumes}})

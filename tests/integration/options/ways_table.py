@@ -470,7 +470,6 @@ WAYS = {
         )
     },
     "execution/layout/rehearsal.py": {
-        "bwlimit": MENTION,
         "node": by_test("layout/test_after_events.py", "test_without_node_a_list_that_fits_a_failover_is_refused"),
         "replicas": [
             Way(
@@ -492,9 +491,10 @@ WAYS = {
         ],
     },
     "execution/layout/request.py": {
+        "bwlimit": MENTION,
         "replicas": [
             Way("guest_layout", "with replicas: []", {"replicas": []}, copies, [], {"replicas": [""]}, REPLICA)
-        ]
+        ],
     },
     "execution/move/admission.py": {
         "timeout": [

@@ -295,8 +295,7 @@ class Rehearsal:
                 f"Somebody else migrates {guest.label}. Run this again when it has arrived.", guest=guest.vmid
             )
         check_sync_and_storage_rights(session, request, facts)
-        if is_managed and self.request.options["bwlimit"]:
-            self.warnings.append(f"HA migrates {guest.label} without bwlimit. The limit of the datacenter holds.")
+        self.warnings += self.request.describe_ignored_limit(guest)
         self._refuse_unsure_space(findings)
         self._refuse_staying_without_files(findings)
         self.findings += findings

@@ -69,6 +69,11 @@ class LayoutRequest:
         request, policy = self._for_migration(own, connection)
         return replace(request, guest=str(guest.vmid)), policy
 
+    def describe_ignored_limit(self, guest: Guest) -> list[str]:
+        """Return the warning for a migration that cannot have the user's ``bwlimit``, if any."""
+        is_ignored = guest.managed and self.options["bwlimit"]
+        return [f"HA migrates {guest.label} without bwlimit. The limit of the datacenter holds."] if is_ignored else []
+
     def _for_migration(self, own: Mapping[str, Any], connection: Connection) -> tuple[move_request.MoveRequest, Policy]:
         options = {**self.options, **own}
         request = move_request.from_options(options, connection)

@@ -290,6 +290,7 @@ class LayoutRun:
     def _take(self, plan: LayoutPlan, judged: JudgedStep) -> None:
         step, guest = judged.step, plan.guest
         if step.action is Operation.MIGRATE:
+            self.warnings += self.request.describe_ignored_limit(guest)
             self._migrate(guest, step)
         elif step.action is Operation.SET_RULE:
             self._set_rule(replace(guest, node=judged.node), step)
