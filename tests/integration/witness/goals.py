@@ -61,16 +61,28 @@ def _is_working(job):
     return not job.disabled and not job.removal
 
 
-def laid_out(vmid, cluster, *, node, storage, replicas):
-    yield from all_on(node, cluster)
-    yield from disks_on(storage, cluster)
+def laid_out(layouts, cluster):
+    """:param layouts: the node, storage and replicas of each guest, by VMID."""
+    yield from all_run(cluster)
+    for vmid, layout in layouts.items():
+        yield from ((vmid, fault) for fault in _layout_faults(cluster, vmid, **layout))
+
+
+def _layout_faults(cluster, vmid, *, node, storage, replicas):
+    guest = cluster.guest(vmid)
+    if guest.node != node:
+        yield f"is on {guest.node}"
+    if "lock" in config(cluster, vmid):
+        yield "is locked"
+    yield from (f"has {disk.volid}" for disk in disks(cluster, vmid) if disk.storage != storage)
     for name in replicas:
-        yield from replicated_to(name, cluster)
-    if not replicas and jobs(cluster):
-        yield vmid, "has jobs"
-    allowed = [set(rule.nodes) for rule in all_rules(cluster).values()]
-    if cluster.ha.resources() and allowed != [{node, *replicas}]:
-        yield vmid, f"is allowed on {allowed}"
+        yield from (fault for other, fault in replicated_to(name, cluster) if other == vmid)
+    if not replicas and any(job.guest == vmid for job in jobs(cluster).values()):
+        yield "has jobs"
+    sid = f"{'ct' if guest.type == 'lxc' else 'vm'}:{vmid}"
+    allowed = [set(rule.nodes) for rule in all_rules(cluster).values() if sid in rule.resources]
+    if sid in cluster.ha.resources() and allowed != [{node, *replicas}]:
+        yield f"is allowed on {allowed}"
 
 
 def drained(cluster):

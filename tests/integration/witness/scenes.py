@@ -62,6 +62,7 @@ class Scene:
     :ivar goal: gets the cluster, and yields what the command has not reached.
     :ivar faults, ends: the only ones of a scene that repeats others on a larger or older cluster.
     :ivar is_idempotent: whether the command does nothing if its work has ended before.
+    :ivar has_threads: whether the command works in several threads, so that each row has to start anew.
     :ivar wished: see :class:`Judge`.
     """
 
@@ -74,6 +75,7 @@ class Scene:
     faults: tuple = ()
     ends: tuple = ()
     is_idempotent: bool = True
+    has_threads: bool = False
     wished: tuple = ()
 
     @property
@@ -119,7 +121,23 @@ def laying_out(name, vmid, guest, rule=(), **wish):
     run = module("guest_layout", guest=vmid, allow_stop=True, timeout="10m", **wish)
     rule_name = f"replicas-{GUESTS[vmid].get('type', 'vm')}-{vmid}"
     wished = Harm("setting", (rule_name, "rule")) if wish["replicas"] else Harm("unreplicated", vmid)
-    return Scene(name, layout, run, partial(goals.laid_out, vmid, **wish), wished=(wished,))
+    return Scene(name, layout, run, partial(goals.laid_out, {vmid: wish}), wished=(wished,))
+
+
+def laying_out_three(name):
+    """Return one task in which a VM migrates on its replica, another leaves NFS beside it, and a container restarts."""
+    layouts = {
+        PLAIN: {"node": TARGET, "storage": "tank", "replicas": [SOURCE]},
+        HA_VM: {"node": "pve3", "storage": "tank", "replicas": [TARGET]},
+        CONTAINER: {"node": SOURCE, "storage": "san", "replicas": []},
+    }
+    layout = cluster(*layouts, upgrade=None)
+    layout["guests"][HA_VM] = GUESTS[HA_VM] | {"node": "pve3", "disk": "nas:1G"}
+    entries = {str(vmid): entry for vmid, entry in layouts.items()}
+    run = module("guest_layout", layouts=entries, allow_stop=True, timeout="10m")
+    wished = Harm("setting", (f"replicas-vm-{HA_VM}", "rule"))
+    goal = partial(goals.laid_out, layouts)
+    return Scene(name, layout, run, goal, faults=("dies",), has_threads=True, wished=(wished,))
 
 
 def draining(kind, drain, *vmids):
@@ -172,6 +190,7 @@ SCENES = (
         replicas=["pve3"],
     ),
     laying_out("guest_layout-to-shared", CONTAINER, GUESTS[PLAIN], node=TARGET, storage="nas", replicas=[]),
+    laying_out_three("guest_layout-three"),
     *draining("restart", drain_node, HA_STAYS, CONTAINER),
     *draining("stop", drain_node, PLAIN, DEVICE),
     *draining("maintenance", partial(drain_node, maintenance=True), HA_VM, PREFERS),

@@ -43,11 +43,30 @@ class Trial:
         self.harms, self.story = [], []
         self.began, self.deadline = 0.0, float("inf")
         self.was_missing, self.struck_at = set(), 0.0
+        self.postponed, self.replayed = [], None
         self._request, self._run, self._sleep = self.lab.request, LabHost.run, LabClock.sleep
 
     def play(self):
         """Return the reasons why each wanted row is wrong, by its name. A right row has none."""
-        with tempfile.TemporaryFile("a+") as results, scratch(), connected(self.lab), self._listening():
+        with tempfile.TemporaryFile("a+") as results, scratch():
+            self._play_into(results)
+            for choice in self.postponed:
+                Trial(self.scene, self.wanted, self.show).replay(choice, results)
+            results.seek(0)
+            return dict(map(json.loads, results))
+
+    def replay(self, choice, results):
+        """Play the rows of one fault from the start, because a branch would lack the other threads of the command."""
+        self.replayed = branch([choice])
+        if self.replayed is not None:
+            try:
+                self._play_into(results)
+            finally:
+                # A run that has met its fault does not get here.
+                leave(1)
+
+    def _play_into(self, results):
+        with connected(self.lab), self._listening():
             try:
                 with time_limit(self.lab):
                     self._work()
@@ -63,8 +82,6 @@ class Trial:
                     leave()
             if self.wanted(f"{self.row}/{NOBODY}"):
                 self._report(results)
-            results.seek(0)
-            return dict(map(json.loads, results))
 
     def _report(self, results):
         if self.show:
@@ -146,12 +163,20 @@ class Trial:
             prefix = f"{self.scene.name}/{moment.name}/{fault.name}"
             ends = [end for end in ends if self.wanted(f"{prefix}/{end}")]
             choices += [(prefix, fault, ends)] if ends else []
-        choice = branch(choices)
+        choice = self._choose(choices)
         if choice is None:
             return False
         self.row, self.fault, self.ends = choice
         self.moment, self.moments = moment, None
         return True
+
+    def _choose(self, choices):
+        if self.replayed is not None:
+            return self.replayed if self.replayed in choices else None
+        if self.scene.has_threads:
+            self.postponed += choices
+            return None
+        return branch(choices)
 
     def _strike(self):
         fault = self.fault
