@@ -1,9 +1,9 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What each guest costs when the site example has nothing to change, beside that of 2.0.0, and what one change costs.
+"""What each guest costs when the site example has nothing to change, beside that of 2.1.0, and what one change costs.
 
-The figures must not grow with the number of guests. CPU time is that of Ansible and all that it starts, with the lab's
-stand-in for SSH.
+The example of 2.1.0 has a task for each guest. Aim at a tenth of its CPU time for 100 guests. That is the time of
+Ansible and all that it starts, with the lab's stand-in for SSH.
 """
 
 from __future__ import annotations
@@ -25,8 +25,8 @@ GUESTS = (10, 100)
 SNAPSHOTS = [f"autosnap_2026-11-23_03:{minute:02}:00_hourly" for minute in range(40)]
 NODES = ("pve1", "pve2", "pve3")
 JOB = {"schedule": "23:30", "rate": 100}
-PLAYS = {"night": "docs/examples/site/site.yml", "night_2.0.0": "tests/releases/2.0.0/site.yml"}
-MUST_BE_ZERO = ("night_over_10_requests_per_guest",)
+PLAYS = {"night": "docs/examples/site/site.yml", "night_2.1.0": "tests/releases/2.1.0/site.yml"}
+MUST_BE_ZERO = ("night_over_2_requests_per_guest",)
 
 
 def measure(tiny: bool = False) -> dict[str, float]:
@@ -34,8 +34,10 @@ def measure(tiny: bool = False) -> dict[str, float]:
     for size in (1,) if tiny else GUESTS:
         for play, path in PLAYS.items():
             costs = _idle_night(size, CHECKOUT / path)
-            figures |= {f"{play}_{name}_per_guest_{size}": round(cost / size, 2) for name, cost in costs.items()}
-    return figures | {"night_over_10_requests_per_guest": figures.get("night_requests_per_guest_100", 0) > 10}
+            figures |= {f"{play}_{name}_per_guest_{size}": round(cost / size, 3) for name, cost in costs.items()}
+        now, before = (figures[f"{play}_cpu_s_per_guest_{size}"] for play in PLAYS)
+        figures[f"night_cpu_over_2.1.0_{size}"] = round(now / before, 2)
+    return figures | {"night_over_2_requests_per_guest": figures.get("night_requests_per_guest_100", 0) > 2}
 
 
 def _change() -> dict[str, float]:
@@ -63,19 +65,27 @@ def _idle_night(size: int, example: Path) -> dict[str, float]:
     places = {100 + number: (NODES[number % 3], NODES[(number + 1) % 3]) for number in range(size)}
     variables = {"site_storage": "tank", "site_replication_schedule": JOB["schedule"], "site_replication_rate": 100}
     hosts = {f"g{vmid}": {"site_node": node, "site_replicas": [replica]} for vmid, (node, replica) in places.items()}
+    layouts = {
+        f"g{vmid}": {"node": node, "storage": "tank", "replicas": [replica], **JOB}
+        for vmid, (node, replica) in places.items()
+    }
+    inventory = {
+        "site_guests": {"vars": variables, "hosts": hosts},
+        "all": {"vars": {"pve_layouts": layouts}},
+    }
     with running_lab(_cluster(places), speed=1.0, check=False) as lab, tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         site = Site(lab, folder)
         commands = _note_ssh_commands(site)
         # Without its folder, the playbook has no group_vars that describe another cluster.
         playbook = shutil.copy(example, folder)
-        guests = site.write("guests.json", {"site_guests": {"vars": variables, "hosts": hosts}})
+        guests = site.write("guests.json", inventory)
         before = _cpu_seconds()
         # Without the tests' shortcuts, Ansible starts as it does for users, and as a child of ours.
         environment = {"PYTHONPATH": "", **lab.environment}
-        said = ok(site.run("-i", guests, "--limit", "site_guests", str(playbook), environment=environment))
+        said = ok(site.run("-i", guests, str(playbook), environment=environment))
         seconds = _cpu_seconds() - before
-        assert not lab.writes() and said.count("changed=0 ") >= size, said
+        assert not lab.writes() and "changed:" not in said and "ok: [" in said, said
         return {"requests": len(lab.requests()), "ssh_commands": len(commands.read_text()), "cpu_s": seconds}
 
 

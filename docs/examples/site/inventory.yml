@@ -10,10 +10,3 @@ pve_nodes:
     pve3.example.org:
   vars:
     ansible_user: root
-
-# Each host is a guest, by its name in Proxmox VE. Ansible does not connect to it.
-site_guests:
-  hosts:
-    web: {site_node: pve1, site_replicas: [pve2], site_storage: tank}
-    db: {site_node: pve2, site_replicas: [pve3], site_storage: tank, site_allow_stop: true}
-    build: {site_node: pve3, site_replicas: [], site_storage: local-lvm}

@@ -6,6 +6,6 @@
   gather_facts: false
   roles:
     - role: pve.mobility.api_access
-      api_access_features: [everyday, standards]
+      api_access_features: [everyday, standards, ha]
       api_access_secret_file: "{{ lab_info | dirname }}/mobility.secret"
       api_access_renew: true

@@ -70,13 +70,15 @@ def test_the_example_runs_for_its_guests_with_its_own_inventory(tmp_path):
     page = (CHECKOUT / "docs/docsite/rst/rehearsal.rst").read_text().partition("your inventory\n--")[2]
     arguments, converge = map(dedent, re.findall(r"code-block:: yaml\n\n((?:    .*\n)+)", page))
     shutil.copytree(CHECKOUT / "docs/examples/site", tmp_path, dirs_exist_ok=True)
+    *_others, example = yaml.safe_load((CHECKOUT / "extensions/molecule/site/converge.yml").read_text())
+    (tmp_path / "group_vars/all/guests.yml").write_text(yaml.safe_dump({"pve_layouts": example["vars"]["pve_layouts"]}))
     lab, file = CHECKOUT / "extensions/molecule/site/lab/cluster.yml", tmp_path / "group_vars/all/cluster.yml"
     assert main(["scenario", f"--cluster={lab}", f"--file={file}", f"--folder={tmp_path}/molecule"]) == 0
     settings = tmp_path / "molecule/default/molecule.yml"
     settings.write_text(re.sub(r"( +)- --inventory.*\n", lambda line: indent(arguments, line[1]), settings.read_text()))
     (tmp_path / "molecule/default/converge.yml").write_text(converge)
     said = molecule_test(tmp_path, dict(os.environ))
-    assert set(re.findall(r"changed: \[(web|db|build)\]", said)) == {"web", "db", "build"}
+    assert said.count("In all: 3 guests") == 1, said
 
 
 @pytest.mark.long

@@ -4,11 +4,11 @@
 
 import re
 import shutil
+from functools import partial
 
 import pytest
-import yaml
 
-from tests.helpers.examples import pieces
+from tests.helpers.examples import missing, pieces
 from tests.helpers.harness import running_lab
 from tests.integration.api.site import Site, ok
 from tools.area import CHECKOUT
@@ -33,13 +33,10 @@ def site(tmp_path):
         yield Site(lab, tmp_path)
 
 
-def run(site, *words, playbook=EXAMPLE / "site.yml", **guests):
-    shutil.copy(playbook, site.folder / "site.yml")
-    settings = {"site_replication_schedule": "*/15", "site_replication_rate": 100}
-    # Nothing may connect to a guest.
-    settings["ansible_ssh_executable"] = "/bin/false"
-    inventory = site.write("guests.json", {"site_guests": {"hosts": guests, "vars": settings}})
-    return site.run("-i", inventory, "site.yml", *words, environment=site.lab.environment)
+def run(site, *words, **guests):
+    shutil.copy(EXAMPLE / "site.yml", site.folder)
+    layouts = site.write("guests.json", {"pve_layouts": guests})
+    return site.run("-e", f"@{layouts}", "site.yml", *words, environment=site.lab.environment)
 
 
 def jobs(site):
@@ -49,42 +46,30 @@ def jobs(site):
 def copy_example(site, **guests):
     """Copy the example, and describe the lab in it."""
     shutil.copytree(EXAMPLE, site.folder, dirs_exist_ok=True)
-    site.write("inventory.yml", {"pve_nodes": {"hosts": site.hosts}, "site_guests": {"hosts": guests}})
-    file = site.folder / "group_vars/all/cluster.yml"
-    variables = yaml.safe_load(file.read_text()) | {"zfs_storage_standard": {"tank": {"pool": "tank"}}}
-    del variables["migration_network_network"]
-    file.write_text(yaml.safe_dump(variables))
+    site.write("inventory.yml", {"pve_nodes": {"hosts": site.hosts}})
+    site.write("group_vars/all/connection.yml", {"pve_api_host": site.lab.info["hosts"]})
+    site.write("group_vars/all/cluster.yml", {})
+    shutil.copy(site.lab.info["ca"], site.folder / "pve-root-ca.pem")
+    if guests:
+        site.write("group_vars/all/guests.yml", {"pve_layouts": guests})
 
 
-def test_a_typo_deletes_nothing_and_a_failing_guest_stops_no_other(site):
-    said = run(
-        site,
-        wiki={"site_node": "pve1", "site_replica": ["pve2"]},
-        dns={"site_node": "pve1", "site_replicas": [], "site_storage": "tank"},
-        web={"site_node": "pve1", "site_replicas": ["pve2"]},
-    )
-    assert said.code, said.text
-    assert sorted(int(job["guest"]) for job in site.lab.api("/cluster/replication")) == [100, 102], said.text
-    assert site.lab.api("/nodes/pve1/lxc/101/config")["rootfs"].startswith("spare:")
+def test_a_typo_changes_nothing(site):
+    said = run(site, wiki={"node": "pve1", "replica": ["pve2"]}, web={"node": "pve2"})
+    assert said.code and "layouts: wiki" in said, said.text
+    assert site.lab.writes() == []
 
 
-def test_no_guest_returns_to_a_drained_node(site):
-    ok(site.run("pve.mobility.evacuate_node", "-e", "node=pve1", environment={"XDG_STATE_HOME": str(site.folder)}))
+def test_guests_only_return_to_a_drained_node_after_it_is_restored(site):
+    drain, state = ("pve.mobility.evacuate_node", "-e", "node=pve1"), {"XDG_STATE_HOME": str(site.folder)}
+    ok(site.run(*drain, environment=state))
     site.forget()
-    said = run(site, wiki={"site_node": "pve1", "site_replicas": []}, web={"site_node": "pve1", "site_replicas": []})
+    said = run(site, wiki={"node": "pve1"}, web={"node": "pve1"})
     assert said.code and "is not changed until this work is finished" in said, said.text
     assert site.lab.writes() == []
-
-
-def test_wrong_replicas_delete_nothing_and_roles_without_variables_are_skipped(site):
-    said = run(
-        site,
-        wiki={"site_node": "pve1", "site_replicas": ["pve1"]},
-        web={"site_node": "pve1", "site_replicas": ""},
-    )
-    assert "last-replica-lost" in said, said.text
-    assert "replicas has an empty name" in said, said.text
-    assert site.lab.writes() == []
+    ok(site.run(*drain, "-e", "state=restored", environment=state))
+    ok(run(site, web={"node": "pve1"}))
+    assert site.lab.api("/nodes/pve1/qemu/102/status/current")["status"] == "running"
 
 
 def trio(*names, **more):
@@ -106,10 +91,10 @@ def test_guests_whose_migration_is_refused_keep_their_failover(tmp_path):
     with running_lab(trio("db", "build", ha=True) | {"ha": {"rules": {"with-data": rule}}}, speed=60.0) as lab:
         said = run(
             Site(lab, tmp_path),
-            db={"site_node": "pve3", "site_replicas": ["pve1"], "site_storage": "tank"},
-            build={"site_node": "pve3", "site_replicas": [], "site_storage": "tank"},
+            db={"node": "pve3", "replicas": ["pve1"], "storage": "tank"},
+            build={"node": "pve3", "replicas": [], "storage": "tank"},
         )
-        assert said.text.count("HA rule") >= 2 and lab.writes() == [], said.text
+        assert "2 of 2 guests" in said and "HA rule" in said and lab.writes() == [], said.text
         lab.control("POST", "/node", {"node": "pve1", "action": "power-off"})
         lab.control("POST", "/advance", {"seconds": 900})
         assert places(lab) == dict.fromkeys(("db", "build"), ("pve2", "running"))
@@ -117,10 +102,10 @@ def test_guests_whose_migration_is_refused_keep_their_failover(tmp_path):
 
 def test_guests_move_to_a_third_node_without_a_warning_and_end_with_the_wanted_replicas(tmp_path):
     guests = {
-        "db": {"site_node": "pve3", "site_replicas": ["pve2"]},
-        "none": {"site_node": "pve3", "site_replicas": []},
-        "pool": {"site_node": "pve3", "site_replicas": [], "site_storage": "spare"},
-        "lvm": {"site_node": "pve3", "site_replicas": [], "site_storage": "thin"},
+        "db": {"node": "pve3", "replicas": ["pve2"]},
+        "none": {"node": "pve3", "replicas": []},
+        "pool": {"node": "pve3", "replicas": [], "storage": "spare"},
+        "lvm": {"node": "pve3", "replicas": [], "storage": "thin"},
     }
     with running_lab(trio(*guests), speed=60.0) as lab:
         site = Site(lab, tmp_path)
@@ -133,45 +118,69 @@ def test_guests_move_to_a_third_node_without_a_warning_and_end_with_the_wanted_r
         assert lab.writes() == []
 
 
-def test_the_commands_of_the_page_work_in_the_folder_of_the_example(site):
-    copy_example(site, web={"site_node": "pve2", "site_replicas": ["pve1"]})
-    site.write("group_vars/all/connection.yml", {"pve_api_host": site.lab.info["hosts"]})
-    shutil.copy(site.lab.info["ca"], site.folder / "pve-root-ca.pem")
-    (site.folder / "password").write_text("example")
-    vault = {"ANSIBLE_VAULT_PASSWORD_FILE": "password"}
-    extend = "ansible-playbook -i inventory.yml pve.mobility.api_access -e features=ha"
-    cause = "has used the token mobility@pve!ansible"
+def test_the_page_leads_from_adoption_to_a_reviewed_change(tmp_path):
+    cluster = trio("web", "db")
+    cluster["guests"][101] |= {"node": "pve3", "ha": True}
+    cluster["guests"][200] = {"node": "pve1", "name": "dns", "type": "ct", "memory": "1G", "disk": "thin:8G"}
+    page = {piece.kind: piece.text for piece in pieces(CHECKOUT / "docs/docsite/rst/nightly_playbook.rst")}
+    with running_lab(cluster, speed=60.0) as lab:
+        site = Site(lab, tmp_path)
+        copy_example(site)
+        (site.folder / "password").write_text("example")
 
-    said = site.type(extend.split(), vault)
-    assert all(words in said for words in ("refused the credentials", cause, "ANSIBLE_VARS_ENABLED=")), said.text
+        def typed(lines):
+            lines = lines.replace("scp root@pve1.example.org:/etc/pve/pve-root-ca.pem .", "")
+            command = ["sh", "-ec", lines.replace("--ask-vault-pass", "")]
+            return site.type(command, {"ANSIBLE_VAULT_PASSWORD_FILE": "password"})
 
-    [script] = [
-        piece.text for piece in pieces(CHECKOUT / "docs/docsite/rst/nightly_playbook.rst") if piece.kind == "bash"
-    ]
-    script = script.replace(
-        "scp root@pve1.example.org:/etc/pve/pve-root-ca.pem .", f"cp {site.lab.info['ca']} pve-root-ca.pem"
-    )
-    ok(site.type(["sh", "-ec", script.replace("--ask-vault-pass", "")], vault))
-    assert {row["user"] for row in site.lab.writes() if row["path"].endswith("/migrate")} == {"mobility@pve!ansible"}
+        ok(typed(page["bash"]))
+        assert [row for row in lab.writes() if not row["path"].startswith("/access")] == []
 
-    said = site.type(extend.split(), vault)
-    assert all(words in said for words in ("Permission is missing", cause, "ANSIBLE_VARS_ENABLED=")), said.text
+        (site.folder / "group_vars/all/guests.yml").write_text(page["yaml"])
+        check, printed = page["console"].removeprefix("$ ").split("\n", 1)
+        said = ok(typed(check))
+        assert missing(printed, said) == [], said
+        ok(typed(check.replace("--check", "")))
+        assert jobs(site) == [(100, "pve1"), (200, "pve2")]
+        assert {row["user"] for row in lab.writes() if row["path"].endswith("/migrate")} == {"mobility@pve!ansible"}
+
+        said = typed("ansible-playbook -i inventory.yml pve.mobility.api_access -e features=ha")
+        assert "has used the token mobility@pve!ansible" in said and "ANSIBLE_VARS_ENABLED=" in said, said.text
+
+
+def test_guests_stay_while_their_node_is_dead_and_go_home_after_its_return(tmp_path):
+    cluster = trio("web", "dns", "db", ha=True)
+    cluster["guests"][101] |= {"type": "ct"}
+    cluster["guests"][102] |= {"node": "pve3"}
+    rule = {"type": "node-affinity", "resources": ["vm:100", "ct:101"], "nodes": ["pve1", "pve2"], "strict": True}
+    cluster["ha"] = {"settled": True, "rules": {"replicas-pve1-pve2": rule}}
+    home = {"node": "pve1", "storage": "tank", "replicas": ["pve2"]}
+    roles = '{"zfs_storage_standard": {"tank": {"pool": "tank"}}}'
+    with running_lab(cluster, speed=60.0) as lab:
+        site = Site(lab, tmp_path)
+        lab.control("POST", "/node", {"node": "pve1", "action": "power-off"})
+        lab.control("POST", "/advance", {"seconds": 600})
+        said = run(site, "-e", roles, web=home, dns=home, db={"node": "pve2"})
+        assert said.code and "2 of 3 guests" in said and "recover_node -e node=pve1" in said, said.text
+        lab.control("POST", "/node", {"node": "pve1", "action": "power-on"})
+        lab.control("POST", "/advance", {"seconds": 1800})
+        assert places(lab) == dict.fromkeys(("web", "dns", "db"), ("pve2", "running"))
+        ok(run(site, web=home, dns=home))
+        assert places(lab) == {"web": ("pve1", "running"), "dns": ("pve1", "running"), "db": ("pve2", "running")}
 
 
 def test_the_printed_command_of_an_administrator_works_as_the_page_says(site):
     ok(site.run("pve.mobility.api_access", "-e", "features=audit", "-e", "secret_file=secret"))
-    copy_example(site, web={"site_node": "pve2", "site_replicas": []})
-    site.write("group_vars/all/connection.yml", {"pve_api_host": site.lab.info["hosts"]})
+    copy_example(site, web={"node": "pve2", "replicas": []})
     site.write("group_vars/all/vault.yml", {"vault_pve_token_secret": (site.folder / "secret").read_text().strip()})
-    shutil.copy(site.lab.info["ca"], site.folder / "pve-root-ca.pem")
-    night = ["ansible-playbook", "-i", "inventory.yml", "site.yml", "--limit", "web"]
-    [command, *_] = re.findall(r"\[ERROR\].*As an administrator, run: (.*)", site.type(night).text)
+    night = ["ansible-playbook", "-i", "inventory.yml", "site.yml"]
+    [command, *_] = re.findall(r"As an administrator, run: (.*)", site.type(night).text)
     ok(site.type(["sh", "-c", f"ANSIBLE_VARS_ENABLED= {command}"]))
     ok(site.type(night))
 
 
 def test_without_the_files_of_the_token_the_play_logs_in_through_a_node(site):
-    copy_example(site, web={"site_node": "pve2", "site_replicas": [], "ansible_ssh_executable": "/bin/false"})
+    copy_example(site, web={"node": "pve2", "replicas": []})
     site.write("group_vars/all/connection.yml", {"pve_api_host": list(site.hosts)})
     for name in ("token.yml", "vault.yml"):
         (site.folder / "group_vars/all" / name).unlink()
@@ -186,29 +195,34 @@ def test_a_cluster_with_one_lan_is_told_how_to_accept_it(site):
     )
 
 
-def test_guests_return_to_a_node_that_is_restored(site):
-    for state in ("drained", "restored"):
-        words = ("pve.mobility.evacuate_node", "-e", "node=pve1", "-e", f"state={state}")
-        ok(site.run(*words, environment={"XDG_STATE_HOME": str(site.folder)}))
-    ok(run(site, web={"site_node": "pve1", "site_replicas": []}))
-    assert site.lab.api("/nodes/pve1/qemu/102/status/current")["status"] == "running"
+def run_released(site, release, db):
+    """Run the example of a release, which has a host for each guest."""
+    shutil.copy(CHECKOUT / f"tests/releases/{release}/site.yml", site.folder)
+    # Nothing may connect to a guest.
+    settings = {
+        "site_replication_schedule": "*/15",
+        "site_replication_rate": 100,
+        "ansible_ssh_executable": "/bin/false",
+    }
+    hosts = {"db": {f"site_{name}": value for name, value in db.items()}}
+    inventory = site.write("guests.json", {"site_guests": {"hosts": hosts, "vars": settings}})
+    return site.run("-i", inventory, "site.yml", environment=site.lab.environment)
 
 
 @pytest.mark.always
-@pytest.mark.parametrize(
-    "playbook", [EXAMPLE / "site.yml", CHECKOUT / "tests/releases/2.0.0/site.yml"], ids=["now", "2.0.0"]
-)
+@pytest.mark.parametrize("release", ["now", "2.1.0", "2.0.0"])
 @pytest.mark.plain_cluster("disks")
-def test_a_managed_guest_leaves_ceph_with_a_failover(tmp_path, playbook):
+def test_a_managed_guest_leaves_ceph_with_a_failover(tmp_path, release):
     cluster = trio("db", ha=True, disk="ceph:1G", replicate=[])
     cluster["storages"]["ceph"] = {"type": "rbd", "pool": "vms", "content": "images"}
     with running_lab(cluster, speed=60.0) as lab:
         site = Site(lab, tmp_path)
+        night = partial(run, site) if release == "now" else partial(run_released, site, release)
         for node, replica in (("pve1", "pve3"), ("pve3", "pve1")):
-            db = {"site_node": node, "site_replicas": [replica], "site_storage": "tank"}
-            ok(run(site, playbook=playbook, db=db))
+            db = {"node": node, "replicas": [replica], "storage": "tank"}
+            ok(night(db=db))
             (rule,) = lab.api("/cluster/ha/rules")
             assert (jobs(site), set(re.findall(r"pve\d", rule["nodes"]))) == ([(100, replica)], {node, replica})
         site.forget()
-        ok(run(site, playbook=playbook, db=db))
+        ok(night(db=db))
         assert lab.writes() == []

@@ -9,6 +9,3 @@ zfs_storage_create_datasets: true
 
 # Without a network for migrations, delete this variable. The play then skips that role.
 migration_network_network: 10.10.0.0/24
-
-site_replication_schedule: "*/15"
-site_replication_rate: 100  # MB/s for each job
