@@ -4,7 +4,7 @@
 
 import pytest
 
-from tests.bench.one_link import measure_cell
+from tests.bench.one_link import BUSY, busy_guests, measure_cell
 from tests.helpers.by_token import fails, succeeds
 from tests.helpers.one_link import Watch, estimated, one_link_lab, timed
 from tests.helpers.wire import scratch
@@ -76,11 +76,12 @@ def test_another_target_gets_its_own_limit(size, first_mib):
     ("module", "gbits", "guests"),
     [
         ("migrate", SLOW, disks(*[1] * 8)),
+        ("migrate", SLOW, disks(*[2] * 4)),
         ("drain", SLOW, disks(8, 1, 1, 1)),
         ("drain", (25, 25, 25), disks(*[60] * 4)),
         ("drain", (2.5, 2.5, 1), disks(20, 20)),
     ],
-    ids=["many small", "mixed", "one connection cannot fill the link", "unequal"],
+    ids=["many small", "one at a time", "mixed", "one connection cannot fill the link", "unequal"],
 )
 def test_the_limit_is_cheap_and_foreseen_and_leaves_room(module, gbits, guests):
     cell = measure_cell(module, gbits, guests)
@@ -172,7 +173,14 @@ def test_an_unset_timeout_ends_a_copy_that_hangs(guest):
     assert 3600 < lab.now < 4200
 
 
-def test_a_busy_vm_that_shares_the_link_gets_half_of_it():
-    idle = {"disk": "nas:1G", "memory": "4G", "memory_used": "3600M"}
-    lab = one_link_lab(SLOW, [idle | {"dirty_rate": "35M", "working_set": "2G"}, idle, idle, idle])
-    assert min(limits_sent(lab, *DRAIN).values()) >= 41
+@pytest.mark.parametrize("busy", BUSY)
+def test_a_busy_vm_gets_the_whole_rate_and_the_limit_stays_cheap(busy):
+    guests = busy_guests(busy, 1)
+    assert set(limits_sent(one_link_lab(SLOW, guests), *DRAIN).values()) == {83}
+    cell = measure_cell("drain", SLOW, guests)
+    assert cell.is_right and not cell.full_s, cell
+
+
+def test_copies_of_a_few_seconds_share_the_link():
+    lab = one_link_lab(SLOW, [{"disk": "nas:1G", "memory_used": "500M"}] * 16)
+    assert 41 <= min(limits_sent(lab, *DRAIN).values()) < 83

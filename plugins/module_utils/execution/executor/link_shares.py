@@ -8,6 +8,7 @@ import math
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
+from ...api.progress import Phase
 from ...checks.corosync_link import ADVISED_SHARE, SafeRates, limit_alone
 from ...model.moves.bandwidth import MOST_KIB
 from ...model.moves.move import MoveFacts
@@ -86,6 +87,14 @@ class LinkShares:
         # The limit of a request may replace a lower one of the datacenter or of a storage.
         return int(min(kib, configured))
 
+    def watch_ends(self, going: Going) -> None:
+        """Have the log of a move read at each poll once its copy may end, if another move waits for its share."""
+        for number, follower in going.items():
+            entry, kib = self.state.entries[number], self.granted.get(number)
+            may_end = kib and entry.move.bytes - follower.progress.carried < follower.log_every * kib * 1024
+            if may_end and self._is_followed(entry, follower.moving.target, going):
+                follower.log_every = 0.0
+
     def _is_followed(self, entry: DrainMove, target: str, going: Going) -> bool:
         """Return whether another move has yet to start that needs a part of the same links."""
         for other in self.state.entries.values():
@@ -96,13 +105,16 @@ class LinkShares:
         return False
 
     def _load(self, going: Going) -> LinkLoad:
-        """Return what the moves in progress hold. One that another run has requested may have all."""
+        """Return what the moves in progress hold, until they have sent everything.
+
+        One that another run has requested may have all.
+        """
         load = LinkLoad(self.safe_rates)
         for number, follower in going.items():
             entry, moving = self.state.entries[number], follower.moving
             kib = self.needed(entry, moving.target)
             if kib and not entry.move.ha:
                 kib = self.granted.get(number) or self._whole(entry.move, moving.target)
-            if not follower.landed:
+            if not follower.landed and follower.progress.phase is not Phase.FINISHING:
                 load.hold(links_of(moving.source, moving.target), kib)
         return load

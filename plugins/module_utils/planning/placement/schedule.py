@@ -207,7 +207,7 @@ class _Schedule:
 
     def _holders(self, link: OneWayLink) -> list[_Running]:
         """Return the moves in progress that hold a part of a link."""
-        return [item for item in self.running if item.share and link in item.job.links]
+        return [item for item in self.running if item.share and item.phase < 2 and link in item.job.links]
 
     def _share_for(self, job: Job, demand: Demand) -> int:
         """Return the KiB/s that a job gets if it starts now; 0 if it has to wait."""
@@ -248,7 +248,7 @@ class _Schedule:
         self.managed[job.source] += job.ha
 
     def _advance(self) -> set[str]:
-        """Go to the next moment at which something changes. Return the nodes at which a move has ended."""
+        """Go to the next moment at which something changes. Return the nodes at which a move has freed something."""
         self._share_bandwidth()
         moment = min([*(item.until for item in self.running), *self.down_until.values()])
         passed = moment - self.now
@@ -260,6 +260,9 @@ class _Schedule:
             if item.until - moment > _MOMENT:
                 continue
             item.phase += 1
+            if item.phase == 2 and item.share:
+                self.load.hold(item.job.links, -item.share)
+                touched |= {item.job.source, item.job.target}
             if item.phase < 3:
                 item.until = moment + (item.job.tail if item.phase == 2 else 0.0)
             else:
@@ -288,7 +291,6 @@ class _Schedule:
         job = item.job
         self.running.remove(item)
         self.slots[job.id] = Slot(item.start, self.now, item.share)
-        self.load.hold(job.links, -item.share)
         if job.home:
             self.down_until[job] = self.now + job.boot
         self.out[job.source] -= 1

@@ -3,7 +3,8 @@
 """How copies divide the safe rate of a link.
 
 A migration keeps the limit with which it was requested, also when the others have ended. So a long copy runs alone if
-it can use the whole rate. Copies that share get parts by their size, and so end together.
+it can use the whole rate, and so does a live one on a slow link. Copies that share get parts by their size,
+and so end together.
 """
 
 from __future__ import annotations
@@ -22,6 +23,10 @@ MOST_SHARING = 4
 """The most copies that share a link."""
 _LEAST = 0.5
 """The smallest part of what a copy would use alone. With less, a busy VM needs many rounds, or does not converge."""
+_BUSY_KIB = 45e6 / 1024
+"""What a busy VM writes in a second, to its memory or its disks. Nothing shows before a move which VM does."""
+_BRIEF_S = 22.0
+"""Seconds up to which a copy is so short that it has to share, because the link would idle while each move starts."""
 _NEARLY_ALL = 0.85
 _IN_TIME = 1.1
 
@@ -68,6 +73,11 @@ class Demand:
     alone: int
     useful: float
     may_share: bool
+
+
+def may_be_outrun(kib: float, useful: float) -> bool:
+    """Return whether a live copy has to run alone, because a busy VM would write about as fast as a part sends."""
+    return _LEAST * useful < 2 * _BUSY_KIB and kib > _BRIEF_S * useful
 
 
 def choose_share(demand: Demand, free: float, peers: Sequence[Demand], busy_s: float) -> int:

@@ -26,7 +26,7 @@ from .home import Homes
 from .placed import PlacedGuest
 from .plan import How, Move, ParallelLimits
 from .schedule import Job, Slot, schedule
-from .shares import LONG_S, Demand
+from .shares import LONG_S, Demand, may_be_outrun
 from .shutdowns import ha_limit_s, pending_keys
 
 _HA_LEAD = 2 / 3
@@ -129,7 +129,9 @@ def _demand_of(facts: MoveFacts, estimate: Estimate, rates: Rates, lowest: int, 
         return None
     useful = min(facts.safe_limit, most / 1024)
     runs_alone = is_alone or facts.managed or (is_long and useful == facts.safe_limit == lowest)
-    return Demand(estimate.bytes / 1024, facts.safe_limit, useful, may_share=not runs_alone)
+    kib = estimate.bytes / 1024
+    may_share = not runs_alone and not (facts.live and may_be_outrun(kib, useful))
+    return Demand(kib, facts.safe_limit, useful, may_share=may_share)
 
 
 def _departures_to_await(began: Sequence[PlacedGuest], slots: Mapping[int, Slot]) -> dict[int, set[int]]:
