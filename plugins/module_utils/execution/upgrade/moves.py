@@ -47,6 +47,7 @@ from .guests import remember_running_once
 from .homes import await_ha_rules, homes_of_absent_guests, require_within_reach
 from .meanwhile import guests_running_if_long
 from .readiness import wait_for_moves, wait_for_tasks, wait_until_listed
+from .replicas import remember_replicas
 from .request import GUESTS_CHECK
 from .run import UpgradeRun
 from .serving import proofs_of, remember_serving
@@ -343,6 +344,8 @@ def _read_state_when_idle(run: UpgradeRun, homes: Mapping[int, str]) -> tuple[Cl
 
 def carry_out(run: UpgradeRun, batch: Batch) -> None:
     """Move the guests, and keep the record of those that are away."""
+    if batch.plan.moves:
+        remember_replicas(run)
     # Guests leave their home for a new QEMU, or to let another one pass.
     away = {guest.vmid for guest in run.lease.record.away}
     if sources := {move.guest: move.source for move in batch.plan.moves if move.guest not in away}:

@@ -7,7 +7,7 @@ from __future__ import annotations
 import enum
 import re
 from collections.abc import Collection, Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import accumulate, pairwise
 from typing import Any
 
@@ -137,6 +137,18 @@ class UpgradeChoices:
     stay: tuple[str, ...] = ()
 
 
+@dataclass(frozen=True, slots=True)
+class ReplicaPlaces:
+    """The nodes that had a guest's replicas when it left its home, and the other nodes on which it has been since."""
+
+    vmid: int
+    nodes: tuple[str, ...]
+    visited: tuple[str, ...] = ()
+
+    def with_visit(self, node: str) -> ReplicaPlaces:
+        return self if node in (*self.nodes, *self.visited) else replace(self, visited=(*self.visited, node))
+
+
 @dataclass(slots=True)
 class UpgradeProgress:
     """The progress of a whole rolling upgrade.
@@ -160,6 +172,7 @@ class UpgradeProgress:
     :ivar versions: the package versions of the hypervisor that the remaining nodes get: those of a file, or of the
         first node.
     :ivar removed: nodes that have left the cluster since the upgrade began.
+    :ivar replicas: where the replicas of the guests belong that have left and are to return.
     """
 
     id: str
@@ -180,6 +193,7 @@ class UpgradeProgress:
     owed: dict[str, Owed] = field(default_factory=dict)
     removed: tuple[str, ...] = ()
     versions: dict[str, str] = field(default_factory=dict)
+    replicas: tuple[ReplicaPlaces, ...] = ()
 
     @property
     def open(self) -> list[str]:
@@ -244,6 +258,8 @@ def to_record(progress: UpgradeProgress, homes: Mapping[int, str] | None = None)
     :param homes: those of the guests that the record lists as away. ``places`` does not repeat them.
     """
     data: dict[str, Any] = serialize(progress)
+    if not progress.replicas:
+        del data["replicas"]
     defaults = serialize(NodeProgress())
     nodes = {}
     for name, row in data["nodes"].items():
@@ -293,6 +309,7 @@ def _invalid_names(progress: UpgradeProgress) -> list[str]:
     names = [progress.id, *progress.nodes, *progress.hooks, *progress.renew, *progress.returning, *progress.owed]
     names += [*choices.nodes, *choices.to, *choices.order, *choices.last, *progress.removed]
     names += set(progress.places.values())
+    names += {name for places in progress.replicas for name in (*places.nodes, *places.visited)}
 
     optional = [choices.goal]
     for node in progress.nodes.values():
