@@ -50,7 +50,7 @@ CAUSES: dict[str, str] = {
     "storage-inactive": r"not online|could not activate|is not active|unreachable|not mounted"
     r"|no such (?:pool|volume group)",
     "storage-content": r"content type '\w+' is not available on storage|does not support (?:vm images|CT rootdirs)",
-    "local-path": r"local file/device|cannot migrate local \w+ mount point",
+    "local-path": r"local file/device|unable to parse volume ID '/|cannot migrate local \w+ mount point",
     "cloudinit-name": r"already exists",
     "encryption-unsupported": r"encrypted dataset",
     "space": r"out of space|[nN]o space left|not enough free space|reached threshold",

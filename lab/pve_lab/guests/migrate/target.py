@@ -8,7 +8,7 @@ import re
 from typing import TYPE_CHECKING
 
 from pve_lab.errors import Die
-from pve_lab.guests.drives import parse_drive, replace_volumes
+from pve_lab.guests.drives import drives, parse_drive, replace_volumes
 from pve_lab.guests.locks import config_lock, locked
 from pve_lab.guests.power import checked_start
 from pve_lab.guests.start import launch
@@ -29,6 +29,8 @@ SSH = 0.75
 SSHD = "sshd"
 MTU_SINCE = (9, 0, 20)
 """qemu-server that hands the host's MTU over, as 8.4.2 does (docs/proxmox-ve.md §8)."""
+PATHS_SINCE = (9, 2, 16)
+"""qemu-server that passes over shared paths when it looks for the disks to mirror."""
 
 
 class Target:
@@ -84,6 +86,8 @@ class Target:
             raise Die(f"VM {m.vmid} already running")
         config = m.config.copy()
         replace_volumes(config, m.moved)
+        if online and _qemu_server(m.target.packages) < PATHS_SINCE:
+            _refuse_paths(config.current)
         for item in online:
             volume = self._room(item)
             assert item.drive is not None
@@ -172,6 +176,13 @@ class Target:
         task.parent = SSHD
         assert task.ended is not None
         yield from m.wait(task.ended)
+
+
+def _refuse_paths(config: dict[str, str]) -> None:
+    """:raises Die: a disk is a path, which QemuServer.pm:vm_migrate_get_nbd_disks takes for a volume ID."""
+    for drive in drives(config, "qemu"):
+        if drive.volid.startswith("/") and drive.options.get("media") != "cdrom":
+            raise Die(f"unable to parse volume ID '{drive.volid}'")
 
 
 def _knows_mtu(version: tuple[int, ...]) -> bool:

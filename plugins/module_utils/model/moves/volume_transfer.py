@@ -43,12 +43,17 @@ class VolumeTransfer:
     snapshots: bool = False
     reserved: int | None = None
 
+    @property
+    def is_sent_apart(self) -> bool:
+        """Whether the volume is no disk of a running QEMU, and so is copied beforehand even in a live move."""
+        return self.disk.kind in _APART
+
     def mirrored(self, live: bool) -> bool:
         """Return whether the move mirrors the volume block by block while the guest runs.
 
         Other volumes are copied before the mirror starts.
         """
-        return live and self.disk.kind not in _APART and not self.replicated
+        return live and not self.is_sent_apart and not self.replicated
 
     @property
     def full_copy(self) -> int:

@@ -53,6 +53,8 @@ INHERITS_MTU = Threshold("qemu-server", "9.0.3")
 """A VirtIO device without an MTU of its own gets that of its bridge."""
 HANDS_OVER_MTU = Threshold("qemu-server", "9.0.20", ("8.4.2",))
 """The source of a live move sends ``nets-host-mtu``, and the target understands it."""
+MIRRORS_BESIDE_PATHS = Threshold("qemu-server", "9.2.16")
+"""The target of a live move with local disks passes over a drive that is a shared path. Before, it fails on that."""
 SPARES_TARGETS_OF_8 = Threshold("qemu-server", "9.0.0", ("8.4.3",))
 """Only on Proxmox VE 8: the source sends ``nets-host-mtu`` to a target of 8 only for devices with ``mtu=1``."""
 
