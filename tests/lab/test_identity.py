@@ -124,3 +124,26 @@ def test_ha_cannot_leave_for_an_old_node_but_recovers_there() -> None:
     assert "meta" not in lab.get(path)
     lab.put(path, {"description": "a note"})
     assert "meta" not in (lab.cluster.fs.read(entry.path) or "")
+
+
+@pytest.mark.parametrize(("version", "has_them"), [("9.2.11", False), ("9.2.41", True), ("9.3.1", True)])
+def test_late_versions_of_9_2_have_four_more_fields(version, has_them):
+    lab = Lab.from_dict(
+        {
+            "nodes": ["pve1", "pve2"],
+            "node_defaults": {"release": float(version[:3]), "version": version},
+            "datacenter": {"crs": {"ha": "static"}},
+            "guests": {100: {"node": "pve1", "ha": True}},
+            "ha": {"rules": {"home": {"type": "node-affinity", "resources": ["vm:100"], "nodes": ["pve1"]}}},
+        }
+    )
+    lab.advance(200)
+    (service,) = (row for row in lab.get("/cluster/ha/status/current") if row["type"] == "service")
+    found = (
+        lab.get("/cluster/ha/rules/home").get("affinity"),
+        service.get("auto-rebalance"),
+        # One of two nodes has all the load.
+        lab.get("/cluster/ha/status/manager_status")["manager_status"].get("imbalance"),
+        "cluster-id" in lab.get("/cluster/status")[0],
+    )
+    assert found == (("positive", 1, pytest.approx(1), True) if has_them else (None, None, None, False))

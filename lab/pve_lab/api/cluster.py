@@ -13,6 +13,7 @@ from pve_lab.http.router import Call, opt, route
 from pve_lab.http.router import check as needs
 from pve_lab.pve import votes
 from pve_lab.pve.policy import check_new_id, id_range
+from pve_lab.pve.releases import LATE_9_2
 from pve_lab.pve.resources import Resources
 from pve_lab.pve.tasks import Task
 
@@ -59,7 +60,7 @@ def resources(call: Call) -> list[dict[str, Any]]:
 def status(call: Call) -> list[dict[str, Any]]:
     cluster = call.cluster
     rows: list[dict[str, Any]] = []
-    known = {"cluster-id": hashlib.sha1(cluster.name.encode()).hexdigest()} if call.node.release >= (9, 3) else {}
+    known = {"cluster-id": hashlib.sha1(cluster.name.encode()).hexdigest()} if call.node.release >= LATE_9_2 else {}
     if len(cluster.nodes) > 1:
         rows.append({
             "type": "cluster", "id": "cluster", "name": cluster.name, "version": len(cluster.nodes),

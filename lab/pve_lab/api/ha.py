@@ -29,6 +29,7 @@ from pve_lab.http.formats import format_check
 from pve_lab.http.params import UNKNOWN
 from pve_lab.http.router import ANYBODY, Call, Param, check, opt, route
 from pve_lab.pve.pmxcfs import assert_digest, digest
+from pve_lab.pve.releases import LATE_9_2
 
 AUDIT = check("/", "Sys.Audit")
 CONSOLE = check("/", "Sys.Console")
@@ -39,7 +40,7 @@ _DELETE = opt("delete", format="pve-configid-list", max_length=4096)
 _OPTIONS = (
     opt("state", enum=STATES), opt("group", format="pve-configid"), opt("failback", "boolean", since=(9, 0)),
     opt("max_restart", "integer", minimum=0), opt("max_relocate", "integer", minimum=0),
-    opt("comment", max_length=4096), opt("auto-rebalance", "boolean", since=(9, 3)),
+    opt("comment", max_length=4096), opt("auto-rebalance", "boolean", since=LATE_9_2),
 )  # fmt: skip
 _TYPE = opt("type", enum=("ct", "vm"))
 

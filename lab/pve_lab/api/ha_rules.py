@@ -29,6 +29,7 @@ from pve_lab.http.params import MISSING, UNKNOWN
 from pve_lab.http.router import Call, Param, opt, route
 from pve_lab.pve.formats import split_list
 from pve_lab.pve.pmxcfs import assert_digest, digest
+from pve_lab.pve.releases import LATE_9_2
 
 _SINCE = (9, 0)
 _RULE = Param("rule", format="pve-configid")
@@ -59,7 +60,7 @@ def _row(call: Call, rule: Rule, errors: list[str] | None) -> dict[str, Any]:
         row["nodes"] = print_priorities(rule.nodes)
         if rule.strict:
             row["strict"] = 1
-    if rule.affinity or (rule.type == NODE and call.node.release >= (9, 3)):
+    if rule.affinity or (rule.type == NODE and call.node.release >= LATE_9_2):
         row["affinity"] = rule.affinity or "positive"
     if rule.disable:
         row["disable"] = 1
@@ -100,9 +101,9 @@ def read_rule(call: Call) -> dict[str, Any]:
 
 
 def _check_options(call: Call, kind: str, required: tuple[str, ...]) -> None:
-    """Which options there are depends on the type; from 9.3 on, a rule may name nodes to avoid."""
+    """Which options there are depends on the type; from late 9.2 on, a rule may name nodes to avoid."""
     foreign = {name for other, names in _OF_TYPE.items() if other != kind for name in names}
-    if call.node.release >= (9, 3):
+    if call.node.release >= LATE_9_2:
         foreign.discard("affinity")
     errors = dict.fromkeys(sorted(foreign & call.params.keys()), UNKNOWN)
     errors |= {name: MISSING for name in required if name not in call.params}

@@ -26,7 +26,7 @@ def balance(manager: Manager, crs: Mapping[str, str], config: Mapping[str, Resou
         return
     if any(service.cmd or service.state in ("migrate", "relocate") for service in manager.services.values()):
         return
-    before = _imbalance(manager.usage.loads())
+    before = imbalance(manager.usage.loads())
     if before <= float(crs.get("ha-auto-rebalance-threshold", 30)) / 100:
         manager.unbalanced_rounds = 0
         return
@@ -57,10 +57,11 @@ def _candidates(manager: Manager, config: Mapping[str, Resource]) -> Iterator[tu
         _allowed, preferred = node_affinity(manager.rules, sid, online)
         _together, apart = resource_affinity(manager.rules, sid, services, online)
         for target in preferred - apart - {service.node}:
-            yield _imbalance(manager.usage.loads(bundle, service.node, target)), sid, target
+            yield imbalance(manager.usage.loads(bundle, service.node, target)), sid, target
 
 
-def _imbalance(loads: list[float]) -> float:
+def imbalance(loads: list[float]) -> float:
+    """Return the standard deviation of the loads over their mean."""
     if not any(loads):
         return 0.0
     mean = fmean(loads)

@@ -7,7 +7,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from pve_lab.ha import groups, transitions
-from pve_lab.ha.balance import balance
+from pve_lab.ha.balance import balance, imbalance
 from pve_lab.ha.commands import take_commands
 from pve_lab.ha.config import GROUPS, RESOURCES, Group, Resource, resources
 from pve_lab.ha.config import groups as groups_of
@@ -16,6 +16,7 @@ from pve_lab.ha.placement import Usage
 from pve_lab.ha.rules import NO_RULES, RULES, all_rules, compile_rules
 from pve_lab.ha.state import NodeStates, Result, Service
 from pve_lab.pve.formats import parse_property_string
+from pve_lab.pve.releases import LATE_9_2
 
 if TYPE_CHECKING:
     from pve_lab.ha.stack import HaStack
@@ -68,6 +69,8 @@ class Manager:
         mode = crs.get("ha", "basic")
         self.rebalance_on_start = crs.get("ha-rebalance-on-start") == "1"
         self.usage = Usage(self.cluster, self.services, self.nodes.online(), mode, self.node.release >= (9, 2))
+        if self.node.release >= LATE_9_2:
+            self.status.imbalance = 0 if mode == "basic" else imbalance(self.usage.loads())
         self._compile()
         take_commands(self)
         deferred = None

@@ -106,6 +106,7 @@ class ManagerStatus:
     timestamp: float = 0.0
     uids: int = 0
     of_node: dict[str, list[str]] = field(default_factory=dict)
+    imbalance: float | None = None
 
     def new_uid(self, state: str) -> str:
         """22 characters, as md5_base64 gives."""
@@ -143,6 +144,8 @@ class ManagerStatus:
                 "service_status": {sid: service.as_dict() for sid, service in self.services.items()},
                 "timestamp": int(self.timestamp),
             }  # fmt: skip
+        if self.imbalance is not None:
+            values["imbalance"] = self.imbalance
         if self.node_request:
             values["node_request"] = {node: dict(request) for node, request in self.node_request.items()}
         if self.disarm is not None:
@@ -159,6 +162,7 @@ class ManagerStatus:
         status = cls(
             services, values.get("node_status", {}), values.get("node_request", {}), values.get("disarm"),
             values.get("master_node"), values.get("timestamp", 0), values.get("uids", len(services)),
+            imbalance=values.get("imbalance"),
         )  # fmt: skip
         status.reindex()
         return status

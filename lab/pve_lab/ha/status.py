@@ -11,7 +11,7 @@ from pve_lab.ha.commands import maintenance_queued
 from pve_lab.ha.config import Resource
 from pve_lab.ha.state import STALE, LrmStatus, Service, verbose_state
 from pve_lab.pve.formats import parse_property_string
-from pve_lab.pve.releases import IDENTITY
+from pve_lab.pve.releases import IDENTITY, LATE_9_2
 
 if TYPE_CHECKING:
     from pve_lab.ha.stack import HaStack
@@ -72,9 +72,12 @@ def _master(stack: HaStack, quorate: bool, age: str) -> Row:
     extra = ""
     if status.disarm is not None:
         extra += f" - {status.disarm['state']}, resource mode: {status.disarm['mode']}"
-    mode = parse_property_string(stack.cluster.options().get("crs", ""), "ha").get("ha", "basic")
+    crs = parse_property_string(stack.cluster.options().get("crs", ""), "ha")
+    mode = crs.get("ha", "basic")
     if mode != "basic":
         extra += f" - {mode} load CRS"
+        if crs.get("ha-auto-rebalance") == "1" and status.imbalance is not None:
+            extra += f" (load imbalance: {100 * status.imbalance:.1f}%)"
     return {
         "id": "master", "type": "master", "node": status.master_node, "timestamp": int(status.timestamp),
         "status": f"{status.master_node} ({age}, {_time(status.timestamp)}){extra}",
@@ -132,7 +135,7 @@ def _service(stack: HaStack, node: Node, sid: str, resource: Resource | None, se
         }  # fmt: skip
         if node.release >= (9, 0):
             row["failback"] = int(resource.failback)
-        if node.release >= (9, 3):
+        if node.release >= LATE_9_2:
             row["auto-rebalance"] = int(resource.values.get("auto-rebalance", 1))
         if resource.group is not None:
             row["group"] = resource.group

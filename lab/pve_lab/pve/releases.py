@@ -10,6 +10,8 @@ from functools import cache
 
 Release = tuple[int, ...]
 """``(9, 2)``, or with the number of pve-manager within the release: ``(9, 2, 33)``."""
+LATE_9_2 = (9, 2, 33)
+"""The version with ``cluster-id``. It stands for the fields of HA too that 9.2.41 was seen to have, and 9.2.11 not."""
 IDENTITY = (9, 2, 33)
 """First pve-manager with maintenance mode in its API and an identity for each guest."""
 
