@@ -77,6 +77,7 @@ options:
     description:
       - The ID of a temporary guest is this number plus the ID of the guest. IDs above it must not be used otherwise.
         Keep it the same, so that what an interrupted drill has left is found.
+      - If the datacenter's C(next-id) enforces a range without the default, half of its upper limit is used.
     type: int
     default: 9000000
 attributes:

@@ -99,6 +99,10 @@ class GuestReader:
         if not guest.raw:
             self._fill_in(guest)
         self._ensure_volumes(guest)
+        if guest.config.current.get("entrypoint", "/sbin/init") != "/sbin/init":
+            root = guest.config.current.get("rootfs", "").partition(",")[0]
+            if volume := self._cluster.storages.find(root, guest.node.name):
+                volume.has_init = False
         self._spread_writes(guest, write_rate)
         if template:
             self._make_template(guest)

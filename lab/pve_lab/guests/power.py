@@ -266,6 +266,10 @@ def boot_ct(cluster: Cluster, node: Node, entry: VmEntry, config: GuestConfig, t
     if config.current.get("arch", "amd64").startswith("arm") != (node.cpu.arch == "aarch64"):
         task.log('Exec format error - Failed to exec "/sbin/init"')
         raise Die(f"startup for container '{entry.vmid}' failed")
+    root = cluster.storages.find(config.current.get("rootfs", "").partition(",")[0], node.name)
+    if root is not None and not root.has_init and "entrypoint" not in config.current:
+        task.log('No such file or directory - Failed to exec "/sbin/init"')
+        raise Die(f"startup for container '{entry.vmid}' failed")
     launch(cluster, node, entry, config)
 
 

@@ -39,7 +39,9 @@ def show(type: str, section: dict[str, str], text: str | None) -> dict[str, Any]
     data: dict[str, Any] = {}
     raw: list[list[str]] = []
     for key, value in section.items():
-        if key.startswith("lxc."):
+        if key == "lxc.environment.runtime":
+            data["env"] = value
+        elif key.startswith("lxc."):
             raw += [[key, item] for item in value.split("\0")]
         elif key != "delete":
             data[key] = "**********" if key == "cipassword" else typed(type, key, value)

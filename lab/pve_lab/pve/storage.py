@@ -87,6 +87,7 @@ class Volume:
     :ivar tagged: LVM has the tag that Proxmox VE gives it; volumes that were made by hand lack that.
     :ivar zeroes: bytes of ``used`` that a mirror has allocated on LVM-thin, and that a trim gives back.
     :ivar active: LVM-thin has a device for it. After a boot, it has none until the volume is used.
+    :ivar has_init: a container's root has ``/sbin/init``, which an OCI image lacks.
     """
 
     name: str
@@ -116,6 +117,7 @@ class Volume:
     tagged: bool = True
     zeroes: int = 0
     active: bool = True
+    has_init: bool = True
 
     @classmethod
     def load(cls, row: dict[str, Any]) -> Volume:

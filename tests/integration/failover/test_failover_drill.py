@@ -17,7 +17,7 @@ from tests.helpers.as_user import call
 from tests.helpers.client import Lab
 from tests.helpers.drill_kill import drill, everything, killed, steps
 from tests.helpers.inprocess import Killed, LabSession
-from tests.integration.failover.drills import lab, results
+from tests.integration.failover.drills import CLUSTER, VM, lab, results
 
 
 @pytest.mark.parametrize("seed", range(4))
@@ -235,3 +235,29 @@ def test_a_selection_that_is_wrong_is_refused(guests: Any) -> None:
 def test_a_node_without_api_host_has_no_shell_for_it() -> None:
     with pytest.raises(Invalid, match="needs api_host"):
         run(LabSession(lab(db={})), DrillRequest(guests="db"), SILENT, None)
+
+
+def test_a_container_from_an_oci_image_runs_its_program_as_the_original_does() -> None:
+    program = {"entrypoint": "/entry.sh nginx", "lxc.init.cwd": "/app", "lxc.environment.runtime": "A=1\0B=two words"}
+    cluster = lab(proxy={"type": "ct", "agent": None, **program})
+    ran = {}
+
+    def look() -> None:
+        if 9_000_100 in cluster.cluster.nodes["pve2"].running:
+            ran.update(cluster.cluster.config(cluster.cluster.guest(9_000_100)).current)
+
+    (row,) = drill(cluster, look, guests=[100])["guests"]
+    assert (row["problem"], row["left_out"]) == (None, [])
+    assert {key: ran.get(key) for key in program} == program
+
+
+@pytest.mark.parametrize(("limits", "works"), [("", True), (",upper=1000", True), (",upper=150", False)])
+def test_a_drill_keeps_to_the_range_that_next_id_enforces(limits: str, works: bool) -> None:
+    datacenter, release = {"next-id": f"enforce=1{limits}"}, CLUSTER["node_defaults"] | {"release": 9.3}
+    cluster = Lab.from_dict(CLUSTER | {"node_defaults": release, "datacenter": datacenter, "guests": {100: VM}})
+    cluster.advance(30.0)
+    before = everything(cluster)
+    (row,) = drill(cluster, guests=[100])["guests"]
+    assert row["state"] == ("booted" if works else "failed")
+    assert works or "only allows IDs from 100 to 149" in row["problem"]
+    assert everything(cluster) - before <= {"file priv/used-guest-ids"}

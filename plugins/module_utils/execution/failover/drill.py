@@ -6,20 +6,22 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from ...api import read
-from ...api.errors import Invalid, MobilityError
+from ...api.errors import ApiError, Invalid, MobilityError
 from ...api.read import cluster_time
 from ...api.session import Session
+from ...common.ignoring import ignoring
+from ...common.propstring import parse_bool, parse_int
 from ...common.quantity import format_count, format_duration, format_short_list, format_size, singular_or_plural
 from ...inputs.guests import single_guests
 from ...model.cluster.resources import Guest, Resources
 from ...model.cluster.thresholds import Thresholds
 from ...model.guests.tags import rank_by_tags
 from ...model.storage.storages import Storage
-from ...planning.failover.drill import DrillGuest, clone_lifetimes, plan_drill_guest, worst_age
+from ...planning.failover.drill import DrillGuest, clone_lifetimes, first_vmid_within, plan_drill_guest, worst_age
 from ...work.engine import WorkGroup, poll_until_over
 from ...work.report import Report, Row, label_of
 from ...work.steps import StepRunner, Steps
@@ -33,6 +35,8 @@ from ..snapshot.networks import bridges_of
 from .drill_guest import GuestDrill, describe_drill_result, job_with_best_copy
 from .drill_replication import catch_up
 from .drill_steps import Site
+
+FIRST_VMID = 9_000_000
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -54,7 +58,7 @@ class DrillRequest:
     proof_by_tag: Mapping[str, str] = field(default_factory=dict)
     parallel: int = 4
     timeout: float = 300.0
-    first_vmid: int = 9_000_000
+    first_vmid: int = FIRST_VMID
 
     def proof_of(self, guest: Guest) -> str:
         return Proofs(self.proof, self.proof_by_tag).for_tags(guest.tags)
@@ -142,11 +146,13 @@ def run(
     rights = read_rights(session)
     require_privileges(rights, ["failover_drill"], "to start temporary guests")
     seen = read_resources(session)
+    allowed = _read_allowed_vmids(session)
+    request = _with_allowed_first_vmid(request, allowed, seen.guests)
     guests = _select_guests(seen, request)
     now = cluster_time(session, None)
     here = host.prove(session, None)
     epoch = None if now is None else now - session.clock.monotonic()
-    site = Site(session=session, host=host, here=here, epoch=epoch)
+    site = Site(session=session, host=host, here=here, epoch=epoch, allowed_vmids=allowed)
     free = _free_memory(seen, request.first_vmid)
     storages = read.storages(session)
     found = [_prepare(site, guest, request=request, storages=storages, nodes=free, report=report) for guest in guests]
@@ -183,6 +189,32 @@ def run(
         "summary": _summary(rows),
         "warnings": pauses if check else [],
     }
+
+
+def _read_allowed_vmids(session: Session) -> range | None:
+    """Return the range that ``next-id`` enforces for new guests; None if there is none, or it cannot be read."""
+    limits: Mapping[str, Any] = {}
+    with ignoring(ApiError):
+        limits = read.datacenter_options(session).get("next-id") or {}
+    if not parse_bool(limits.get("enforce")):
+        return None
+    return range(parse_int(limits, "lower", 100), parse_int(limits, "upper", 1_000_000))
+
+
+def _with_allowed_first_vmid(request: DrillRequest, allowed: range | None, guests: Collection[Guest]) -> DrillRequest:
+    """Return the request with another ``first_vmid`` if it has the default, and that is not allowed."""
+    if allowed is None or request.first_vmid != FIRST_VMID or FIRST_VMID in allowed:
+        return request
+    return replace(request, first_vmid=first_vmid_within(allowed, guests) or FIRST_VMID)
+
+
+def _require_allowed_vmid(guest: Guest, vmid: int, allowed: range | None) -> None:
+    """Refuse a VM whose temporary ID Proxmox VE would refuse. Containers are not created through the API."""
+    if guest.type == "qemu" and allowed is not None and vmid not in allowed:
+        raise Invalid(
+            f"The datacenter's next-id only allows IDs from {allowed.start} to {allowed.stop - 1}, not {vmid}: raise"
+            " its upper limit, or choose another first_vmid."
+        )
 
 
 def _warn_of_stale_copies(request: DrillRequest, trials: Collection[GuestDrill]) -> list[str]:
@@ -227,6 +259,7 @@ def _prepare(
     row: dict[str, Any] = {"vmid": guest.vmid, "name": guest.name, "state": "planned", "left_out": []}
     row |= dict.fromkeys(("node", "problem", "proof", "boot_s", "last_sync", "age_s", "worst_age_s", "replication"))
     try:
+        _require_allowed_vmid(guest, request.first_vmid + guest.vmid, site.allowed_vmids)
         job = job_with_best_copy(site.session, guest, nodes)
         item = plan_drill_guest(
             guest,

@@ -30,11 +30,13 @@ class Site(ClusterSteps):
 
     :ivar here: the node on which the shell runs.
     :ivar epoch: Unix time in the cluster when the clock was 0, if known.
+    :ivar allowed_vmids: the IDs that the datacenter allows for new guests; None for any.
     """
 
     host: Host
     here: str
     epoch: float | None
+    allowed_vmids: range | None = None
 
     def age(self, last_sync: int) -> int | None:
         """Return the age of a copy in seconds."""

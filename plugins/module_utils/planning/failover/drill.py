@@ -26,9 +26,11 @@ _KEPT = {
         r"acpi|agent|arch|balloon|bios|cores|cpu|kvm|localtime|machine|memory|numa\d*|ostype|scsihw|sockets|tablet"
         r"|vcpus|vga"
     ),
-    "lxc": re.compile(r"arch|cmode|console|cores|cpulimit|features|memory|ostype|swap|tty|unprivileged"),
+    "lxc": re.compile(r"arch|cmode|console|cores|cpulimit|entrypoint|features|memory|ostype|swap|tty|unprivileged"),
 }
 """The settings that decide whether a guest boots. The drill drops the rest: devices, hooks, protection, onboot."""
+_KEPT_RAW = re.compile(r"lxc\.(?:init\.(?:cwd|gid|groups|uid)|signal\.halt)")
+"""The raw keys that say how the program of a container from an OCI image runs."""
 LAST = 10**9
 AROUND_BOOT_S = 60
 """About how many seconds it takes to start a temporary guest and to remove it, and for its job to become due."""
@@ -52,6 +54,7 @@ class DrillGuest:
     :ivar memory: the memory of the guest, in bytes.
     :ivar bridges: the bridges that the original uses.
     :ivar sizes: the size limit in bytes of each clone of a container that has one, by dataset.
+    :ivar raw: the raw keys of a container's program and its environment, with their values.
     """
 
     guest: Guest
@@ -66,6 +69,7 @@ class DrillGuest:
     agent: bool
     bridges: frozenset[str]
     sizes: Mapping[str, int]
+    raw: tuple[tuple[str, str], ...] = ()
 
     @property
     def path(self) -> str:
@@ -84,7 +88,8 @@ class DrillGuest:
             # A clone has none of the properties of its origin.
             clone += " -o acltype=posixacl -o xattr=sa"
             rows = {**self.settings, **self.disks}
-            lines = [f"#{rows.pop('description')}", *(f"{key}: {value}" for key, value in rows.items()), ""]
+            comment = f"#{rows.pop('description')}"
+            lines = [comment, *(f"{key}: {value}" for key, value in (*rows.items(), *self.raw)), ""]
             file = f"/etc/pve/nodes/{self.node}/lxc/{self.vmid}.conf"
             commands.append(f"printf %s {shlex.quote(chr(10).join(lines))} | tee {file}")
         return " && ".join([*commands, *(f"{clone} {shlex.join(both)}" for both in names.items())])
@@ -137,7 +142,7 @@ def plan_drill_guest(
     pools = {item.id: item.where for item in storages if item.type == ZFS}
     disks, clones, sizes = {}, {}, {}
     left_out = [item.key for item in config.devices if item.bound]
-    if row.get("lxc"):
+    if not all(_KEPT_RAW.fullmatch(key) for key, _value in row.get("lxc") or ()):
         left_out.append("lxc")
     for disk in (disk for disk in config.disks if disk.attached and not disk.empty):
         if not disk.replicable or disk.storage not in pools:
@@ -174,7 +179,25 @@ def plan_drill_guest(
         agent=config.agent,
         bridges=frozenset(nic.bridge for nic in config.nics if nic.bridge),
         sizes=sizes,
+        raw=_raw_keys_of_program(row),
     )
+
+
+def _raw_keys_of_program(row: Mapping[str, Any]) -> tuple[tuple[str, str], ...]:
+    """Return the lines of a container's file that its program needs. The API joins the variables into ``env``."""
+    kept = [(key, value) for key, value in row.get("lxc") or () if _KEPT_RAW.fullmatch(key)]
+    variables = filter(None, str(row.get("env") or "").split("\0"))
+    return (*kept, *(("lxc.environment.runtime", text) for text in variables))
+
+
+def first_vmid_within(allowed: range, guests: Iterable[Guest]) -> int | None:
+    """Return a ``first_vmid`` that gives each guest an allowed ID above those of all others; None if there is none.
+
+    It only depends on the range, so that a later drill finds what this one has left.
+    """
+    first = max(allowed.stop // 2, allowed.start)
+    vmids = (guest.vmid for guest in guests if not re.fullmatch(r"drill-\d+", guest.name or ""))
+    return first if max(vmids, default=0) < allowed.stop - first else None
 
 
 def _boot_devices(guest: Guest, row: Mapping[str, Any], config: GuestConfig) -> list[str]:
