@@ -7,7 +7,8 @@ import pytest
 from tests.helpers.by_token import fails, succeeds, task
 from tests.helpers.client import Lab
 from tests.helpers.drain_case import drain
-from tests.helpers.wire import scratch
+from tests.helpers.upgrade_job import Job
+from tests.helpers.wire import connected, scratch
 
 pytestmark = pytest.mark.plain_cluster("disks")
 
@@ -140,6 +141,15 @@ def test_the_way_home_needs_no_consent(features):
     succeeds(lab, "drain", exclude=["101", "102"], accept=["space-unsure"], **options)
     succeeds(lab, "drain", state="returned", **options)
     assert vms_on(lab, "pve1") == {100, 101, 102}
+
+
+def test_an_upgrade_knows_that_the_disk_has_made_room_at_home():
+    archive = {"node": "pve1", "running": False, "disk": {"storage": "old", "size": "70G", "used": "20G"}}
+    lab = beside_a_full_vm("30G", "0G", {101: archive})
+    with connected(lab):
+        job = Job(lab, nodes=["pve1"], restart_only=True, homing="end").run()
+    assert not job.error
+    assert "Migrating 1 guest to pve1" in job.text and vms_on(lab, "pve1") == {100, 101}
 
 
 @pytest.mark.parametrize(("used_on_pve2", "fits"), [("90G", False), ("70G", True)])

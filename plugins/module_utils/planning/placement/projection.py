@@ -18,6 +18,7 @@ from ...model.moves.discs import without_discs
 from ...model.moves.storage_map import with_storages
 from ...model.moves.volume_transfer import Route, volume_transfers
 from ...model.state import ClusterState
+from ...model.storage.disk import DiskKind
 from ...model.storage.storages import StorageStatus
 from .plan import Move
 
@@ -125,6 +126,7 @@ def _storage_after_moves(
     """Return the storage usage after the moves have copied their local disks."""
     change: dict[tuple[str, str], int] = defaultdict(int)
     leaving_thin: dict[tuple[str, str], int] = defaultdict(int)
+    measured: dict[tuple[str, str], int] = defaultdict(int)
     for vmid, target in moves.items():
         guest, config = state.guest(vmid), state.config(vmid)
         if guest is None or config is None:
@@ -133,13 +135,18 @@ def _storage_after_moves(
         for volume in volume_transfers(state, config, target, mapping):
             if volume.full_copy and volume.storage is not None:
                 route = Route(state, guest.node, target, live=guest.running and guest.type == "qemu")
-                change[volume.to, target] += route.full_size(volume)
-                if volume.storage.can.filled_by_mirror and vmid not in state.projected:
+                size = route.full_size(volume)
+                change[volume.to, target] += size
+                if volume.disk.kind is DiskKind.UNUSED and (volume.used is not None or vmid in state.projected):
+                    change[volume.storage.id, guest.node] -= size
+                    measured[volume.storage.id, guest.node] += size
+                elif volume.storage.can.filled_by_mirror and vmid not in state.projected:
                     leaving_thin[volume.storage.id, guest.node] += volume.full_copy
                 else:
                     change[volume.storage.id, guest.node] -= volume.full_copy
     for (storage, node), size in leaving_thin.items():
-        change[storage, node] -= min(size, _used_beyond_those_that_stay(state, storage, node, moves))
+        freed = _used_beyond_those_that_stay(state, storage, node, moves) - measured[storage, node]
+        change[storage, node] -= min(size, max(0, freed))
     if not change:
         return state.storage_status
     return tuple(
