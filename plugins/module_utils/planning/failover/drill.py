@@ -141,9 +141,7 @@ def plan_drill_guest(
     config = parse_guest_config(guest.vmid, guest.type, guest.node, row)
     pools = {item.id: item.where for item in storages if item.type == ZFS}
     disks, clones, sizes = {}, {}, {}
-    left_out = [item.key for item in config.devices if item.bound]
-    if not all(_KEPT_RAW.fullmatch(key) for key, _value in row.get("lxc") or ()):
-        left_out.append("lxc")
+    left_out = _left_out_besides_disks(config, row)
     for disk in (disk for disk in config.disks if disk.attached and not disk.empty):
         if not disk.replicable or disk.storage not in pools:
             left_out.append(disk.key)
@@ -181,6 +179,13 @@ def plan_drill_guest(
         sizes=sizes,
         raw=_raw_keys_of_program(row),
     )
+
+
+def _left_out_besides_disks(config: GuestConfig, row: Mapping[str, Any]) -> list[str]:
+    """Return the keys of the devices that the temporary guest lacks, and ``lxc`` if it lacks raw keys."""
+    keys = [item.key for item in config.devices if item.bound]
+    has_all = all(_KEPT_RAW.fullmatch(key) for key, _value in row.get("lxc") or ())
+    return keys if has_all else [*keys, "lxc"]
 
 
 def _raw_keys_of_program(row: Mapping[str, Any]) -> tuple[tuple[str, str], ...]:
