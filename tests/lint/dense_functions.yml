@@ -25,7 +25,6 @@ module_utils/execution/replication/policy.py:run: 27
 module_utils/execution/upgrade/finish.py:close: 29
 module_utils/inputs/guests.py:GuestIndex._matching: 32
 module_utils/model/cluster/ceph.py:Ceph.health_objections: 27
-module_utils/planning/failover/drill.py:plan_drill_guest: 28
 module_utils/planning/imports.py:plan_new_vm: 34
 module_utils/planning/offsite/copies.py:offsite_copies: 39
 module_utils/planning/offsite/jobs.py:plan_layout: 26
