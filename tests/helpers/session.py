@@ -40,6 +40,7 @@ class Direct:
         self.new_rows = {}
         self.kernel_links = {}
         self.volume_users = {}
+        self.reused = None
         self.clock = SimpleNamespace(monotonic=lambda: lab.now)
 
     def get(self, path: str, params: dict[str, Any] | None = None, fresh: float = 0.0) -> Any:

@@ -7,6 +7,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
+from functools import cache
 from types import ModuleType
 
 from ..model.moves.disk_move import DiskMove
@@ -246,9 +247,10 @@ def import_kinds() -> dict[str, Kind]:
     return {kind.id: kind for kind in (*_kinds_of(imports), placement.STRICT, placement.YIELDS, thin_pools.METADATA)}
 
 
-def _kinds_of(module: ModuleType) -> Iterator[Kind]:
+@cache
+def _kinds_of(module: ModuleType) -> tuple[Kind, ...]:
     """Return the kinds of finding that a module defines."""
-    return (value for value in vars(module).values() if isinstance(value, Kind))
+    return tuple(value for value in vars(module).values() if isinstance(value, Kind))
 
 
 _START_CHECKS = tuple(

@@ -66,6 +66,7 @@ def read(monkeypatch: pytest.MonkeyPatch) -> Callable[..., Any]:
             host_of = host_for_estimates = None
 
             typed_names = new_rows = volume_users = ()
+            reused = None
 
             def __init__(self, connection: Connection) -> None:
                 self.connection = connection

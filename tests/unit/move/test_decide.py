@@ -35,7 +35,7 @@ class Answers:
     """A session that knows its answers; counts what it is asked, and refuses to write."""
 
     typed_names = new_rows = ()
-    host_of = host_for_estimates = volume_users = newest = None
+    host_of = host_for_estimates = volume_users = reused = newest = None
     host = "pve1:8006"
 
     def __init__(self, answers: dict[str, Any]) -> None:

@@ -71,6 +71,7 @@ class Answers:
         self.sent = 0
         self.written = Writes()
         self.volume_users: dict[str | None, Any] = {}
+        self.reused = None
         self.asked: list[str] = []
 
     def get(self, path: str, params: dict[str, Any] | None = None, fresh: float = 0.0) -> Any:

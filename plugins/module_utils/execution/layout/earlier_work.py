@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable
+from collections.abc import Callable, Hashable
 from functools import partial
 
 from ...api import read
@@ -12,6 +12,7 @@ from ...api.errors import TimedOut
 from ...api.session import Session
 from ...api.task_list import DISK_MOVES, HA_MOVE_REQUEST, guest_history
 from ...model.cluster.resources import Guest
+from ...model.ha.manager import HaStatus
 from ...planning.placement.cost import Cost, cost_of_copy
 from ...work.engine import wait
 from .. import status
@@ -29,10 +30,15 @@ def describe_unfinished_work(session: Session) -> list[str]:
     return found["lines"] if any(row["out_of_service"] for row in found["work"]) else []
 
 
-def find_starting_migration(session: Session, guest: Guest) -> MoveHandle | None:
-    """Return a migration that has been requested, and that the list of guests does not show yet."""
+def find_starting_migration(
+    session: Session, guest: Guest, ha_status: Callable[[], HaStatus] | None
+) -> MoveHandle | None:
+    """Return a migration that has been requested, and that the list of guests does not show yet.
+
+    :param ha_status: returns the status of the HA manager; None to read it.
+    """
     if guest.managed:
-        return find_ha_move(session, guest, read.ha_manager(session))
+        return find_ha_move(session, guest, ha_status() if ha_status else read.ha_manager(session))
     return find_move_in_tasks(session, guest)[1]
 
 

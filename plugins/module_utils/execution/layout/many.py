@@ -12,6 +12,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from functools import cache, partial
 
+from ...api import read
 from ...api.errors import Blocked, Invalid, MobilityError
 from ...api.session import Session
 from ...checks.corosync_link import exposed_nodes
@@ -45,7 +46,11 @@ def run_many(
     :raises Invalid: two requests mean one guest. Nothing was changed.
     """
     unfinished = cache(partial(describe_unfinished_work, session))
-    runs = {item.guest: LayoutRun(session, item, report, check=check, unfinished_work=unfinished) for item in requests}
+    ha_status = cache(partial(read.ha_manager, session))
+    runs = {
+        item.guest: LayoutRun(session, item, report, check=check, unfinished_work=unfinished, ha_status=ha_status)
+        for item in requests
+    }
     return _ManyRun(session, report, runs=runs, check=check, parallel=parallel).result()
 
 
@@ -126,7 +131,8 @@ class _ManyRun:
         state = read_state(self.session, [item.plan for item in wanted])
         for item in (item for item in wanted if self.runs[item.request.guest].is_to_start):
             state = with_guest_started(state, item.plan.guest.vmid)
-        order = Order(self.session, state).with_all(wanted)
+        with self.session.reading_once():
+            order = Order(self.session, state).with_all(wanted)
         for name, error in order.refused.items():
             self._fail(name, error)
         for rehearsal in order.rehearsals:

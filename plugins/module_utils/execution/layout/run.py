@@ -19,6 +19,7 @@ from ...checks.replica_loss import check_failed_over
 from ...common.ignoring import ignoring
 from ...common.quantity import join_with_and
 from ...model.cluster.resources import Guest
+from ...model.ha.manager import HaStatus
 from ...model.state import ClusterState
 from ...model.verdicts.final_state import GuestStart
 from ...planning.layout.outlook import JudgedStep
@@ -70,6 +71,7 @@ class LayoutRun:
     """The work on one guest.
 
     :ivar unfinished_work: returns the lines about other work that keeps guests as they are; None to read them.
+    :ivar ha_status: returns the status of the HA manager; None to read it.
     :ivar is_shown: whether the steps have been shown already, with those of other guests.
     :ivar changed: whether an operation has changed something, or in check mode would.
     :ivar is_to_start: whether the guest is off in check mode, and a run would start it before its steps.
@@ -82,6 +84,7 @@ class LayoutRun:
     report: Report
     check: bool
     unfinished_work: Callable[[], list[str]] | None = None
+    ha_status: Callable[[], HaStatus] | None = None
     is_shown: bool = False
     changed: bool = False
     is_to_start: bool = False
@@ -190,7 +193,7 @@ class LayoutRun:
     def _finish_earlier_work(self, plan: LayoutPlan) -> LayoutPlan:
         """Return the plan for the guest as the moves leave it that the list of guests does not show yet."""
         migrates = any(step.action is Operation.MIGRATE for step in plan.steps)
-        moving = find_starting_migration(self.session, plan.guest) if migrates else None
+        moving = find_starting_migration(self.session, plan.guest, self.ha_status) if migrates else None
         if moving is not None:
             self._follow(plan.guest, moving.target)
             return replace(plan, steps=[]) if self.check else self._read_plan()

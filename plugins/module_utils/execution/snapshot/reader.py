@@ -110,6 +110,7 @@ class Reader:
     def _register_session(self, session: Session) -> Session:
         """Remember a session so that its requests are counted, and return it."""
         session.volume_users = self._base.volume_users
+        session.reused = self._base.reused
         with self._lock:
             self._sessions.append(session)
         return session
