@@ -10,6 +10,7 @@ breaking_changes:
   - guest_layout - without SSH, moving a disk off ZFS needs ``accept=zfs-snapshots-unknown``, because it deletes the
     source with its snapshots.
 bugfixes:
+  - A moved disk no longer takes the name of a missing one.
   - After a failover, tasks and ``status`` say to run ``recover_node`` before the dead node boots.
   - A replica stays until the disabled job that replaces it has run again.
   - replication_policy - old volumes of one guest no longer stop the others.

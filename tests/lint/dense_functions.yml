@@ -21,7 +21,6 @@ module_utils/execution/remote/run.py:RemoteMoves.result: 29
 module_utils/execution/remote/settle.py:Settlement.observe: 55
 module_utils/execution/replication/info.py:run: 27
 module_utils/execution/replication/policy.py:plan_jobs: 36
-module_utils/execution/replication/policy.py:run: 27
 module_utils/execution/upgrade/finish.py:close: 29
 module_utils/inputs/guests.py:GuestIndex._matching: 32
 module_utils/model/cluster/ceph.py:Ceph.health_objections: 27

@@ -10,7 +10,7 @@ from tests.helpers.harness import running_lab
 from tests.helpers.recovery_case import kill
 from tests.helpers.wire import scratch
 from tests.integration.api.site import Site, ok
-from tests.integration.layout.test_many import CT, STORAGES, VM, cluster
+from tests.integration.layout.many import CT, STORAGES, VM, cluster
 
 pytestmark = pytest.mark.plain_cluster("disks")
 

@@ -6,11 +6,12 @@ from unittest import mock
 
 import pytest
 
-from tests.helpers.by_token import failing, fails, succeeds, task
+from tests.helpers.by_token import failing, fails, sh, succeeds, task
 from tests.helpers.client import Lab
 from tests.helpers.inprocess import Killed
 from tests.helpers.recovery_case import bring_back, job_states, kill, running
 from tests.helpers.wire import scratch
+from tests.integration.layout import many
 
 pytestmark = pytest.mark.plain_cluster("disks")
 
@@ -104,3 +105,24 @@ def test_an_ordinary_guest_gets_its_layout(guest):
     lab = cluster({100: {key: value for key, value in (VM | guest).items() if value is not None}})
     succeeds(lab, "guest_layout", guest="100", node="pve2", storage="tank", replicas=["pve1"], allow_stop=True)
     assert running(lab) == [(100, "pve2")] and job_states(lab) == {"100-0": ("pve1", "enabled")}
+
+
+def test_a_replica_on_a_node_without_the_new_pool_only_goes_when_its_successor_works():
+    fast = {"type": "zfspool", "pool": "fast", "sparse": True, "nodes": ["pve1", "pve3"]}
+    lab = many.cluster({100: VM | {"disk": "tank:1G", "replicate": ["pve2"]}}, fast=fast)
+    wish = {"guest": "100", "storage": "fast", "replicas": ["pve3"]}
+    with failing(lab, BROKEN):
+        assert "recover" not in fails(lab, "guest_layout", **wish)
+    assert [row["target"] for row in lab.get("/nodes/pve1/replication") if row["last_sync"]] == ["pve3"]
+    succeeds(lab, "guest_layout", **wish)
+    assert running(kill(lab, seconds=600)) == [(100, "pve3")]
+
+
+@pytest.mark.parametrize(("module", "options"), [("guest_layout", {}), ("move_disk", {"disk": "scsi0"})])
+def test_a_moved_disk_does_not_take_the_name_of_a_missing_one(module, options):
+    disks = {"scsi0": "nfs:1G", "scsi1": "tank:1G"}
+    lab = cluster({100: {"node": "pve1", "running": False, "disks": disks}})
+    before = lab.get("/nodes/pve1/qemu/100/config")
+    sh(lab, "pve1", f"zfs destroy {before['scsi1'].partition(',')[0].replace(':', '/')}")
+    assert "volume-missing" in fails(lab, module, guest="100", storage="tank", **options)
+    assert lab.get("/nodes/pve1/qemu/100/config") == before

@@ -8,22 +8,14 @@ import pytest
 
 from pve_lab.rehearsal.loss import take_stock
 from tests.helpers.by_token import failing, fails, succeeds, task
-from tests.helpers.client import Lab
 from tests.helpers.ha_rules import places, tasks
 from tests.helpers.inprocess import Killed
 from tests.helpers.recovery_case import job_states, kill, running
 from tests.helpers.wire import scratch
+from tests.integration.layout.many import CT, VM, cluster
 
 pytestmark = pytest.mark.plain_cluster("disks")
 
-ZFS = {"type": "zfspool", "sparse": True, "content": "images,rootdir", "size": "1T"}
-STORAGES = {
-    "tank": ZFS | {"pool": "tank"},
-    "fast": ZFS | {"pool": "fast"},
-    "nfs": {"type": "nfs", "server": "10.0.0.5", "export": "/pve", "content": "images,rootdir", "size": "8T"},
-}
-VM = {"memory": "1G", "disk": "nfs:4G"}
-CT = {"type": "ct", "disk": "tank:1G"}
 LARGE = VM | {"memory": "40G", "memory_used": "38G"}
 TWO = {100: VM | {"name": "web", "node": "pve1"}, 101: VM | {"name": "db", "node": "pve2"}}
 
@@ -32,14 +24,6 @@ TWO = {100: VM | {"name": "web", "node": "pve1"}, 101: VM | {"name": "db", "node
 def _own_folder():
     with scratch():
         yield
-
-
-def cluster(guests, nodes=3, **storages):
-    names = [f"pve{number}" for number in range(1, nodes + 1)]
-    usual = {"nodes": names, "node_defaults": {"memory": "64G"}, "ha": {"settled": True}}
-    lab = Lab.from_dict(usual | {"storages": STORAGES | storages, "guests": guests})
-    lab.advance(90)
-    return lab
 
 
 def storages(lab, vmid):

@@ -156,6 +156,8 @@ class _Order:
         local = [target for target in targets if not target.shared]
         if local:
             kept = self._jobs_to_keep_on(local)
+            if self.sound and not kept & self.sound:
+                kept |= self._replicate_to_a_successor()
             if self.local:
                 # Only a job that runs copies the moved disks, and deletes the old ones from its replica.
                 self._replicate((kept & self.disabled) - self.resting)
@@ -229,6 +231,16 @@ class _Order:
         able = {name for name in self.jobs - self.state.offline if all(storage.on(name) for storage in storages)}
         wanted = self.jobs & self.layout.holders
         return wanted if wanted & self.sound else wanted | (able & self.sound)
+
+    def _replicate_to_a_successor(self) -> set[str]:
+        """Copy the present disks to a wanted node, because the working replicas have to go before the move."""
+        names = sorted(self.layout.holders - {self.node}) if self.layout.replicas else []
+        storages = [*self.local, *self.targets]
+        able = [
+            name for name in names if all(item.on(name) and item.type == ZFS for item in storages if not item.shared)
+        ]
+        self._replicate(able[:1])
+        return set(able[:1])
 
     def _leave_shared(self) -> None:
         """Jobs of such a guest copy nothing, but Proxmox VE only lets it migrate live to their targets."""
