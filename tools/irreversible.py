@@ -44,6 +44,12 @@ STEPS = {
             "execution/remote/mover.py:_start migrate",
         ),
     ),
+    "delete-old-cloudinit": Step(
+        what="Delete a VM's old cloud-init volume on its target",
+        by="migrate drain upgrade_step guest_layout apply",
+        proof="It has at most 16 MiB, and no guest, recovery or visible snapshot keeps it.",
+        places=("execution/move/old_cloudinit.py:free_old_cloudinit DELETE",),
+    ),
     "cancel": Step(
         what="Cancel a migration or a disk move",
         by="migrate drain upgrade_step move_disk apply node_maintenance",

@@ -30,6 +30,7 @@ GATED = {
     "execution/recovery/takeover.py:may_take_over": ("planning/recovery/rollback.py:rollback_commands",),
     "execution/recovery/old_disks.py:set_old_disks_aside": ("planning/recovery/old_disks.py:plan_old_disk",),
     "execution/recovery/old_disks.py:_advice_to_free_space": ("model/zfs/datasets.py:unpin_commands",),
+    "execution/move/old_cloudinit.py:free_old_cloudinit": ("execution/move/old_cloudinit.py:free_old_cloudinit",),
     "execution/failover/drill_steps.py:remove": ("execution/failover/drill_steps.py:remove",),
     "execution/imports/importing.py:remove_vm": ("execution/imports/importing.py:remove_vm",),
     "execution/remote/settle.py:may_delete": (

@@ -9,3 +9,4 @@ bugfixes:
   - rolling_upgrade - ``homing`` puts back a replica that migrations have displaced.
   - failover_drill - runs the program of an OCI container, and keeps to an enforced ``next-id``.
   - Before qemu-server 9.2.16, local disks beside a shared device path are refused a live migration.
+  - With ``Datastore.Allocate``, a migration deletes the VM's cloud-init volume that a failover left on the target.

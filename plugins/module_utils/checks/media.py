@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import re
 import shlex
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import Any
 
@@ -17,6 +17,7 @@ from ..model.moves.discs import why_disc_stays
 from ..model.moves.move import MoveFacts
 from ..model.state import ClusterState
 from ..model.storage.disk import Disk, DiskKind
+from ..model.storage.storages import SeenVolume
 from ..model.verdicts.replica import dataset_of
 from .finding import Finding, Kind, Severity
 from .scope import Scope
@@ -81,13 +82,41 @@ def how_to_eject(move: MoveFacts, drive: str) -> str:
 
 def check_cloudinit_name(move: MoveFacts) -> Iterator[Finding]:
     """Report a cloud-init drive whose volume name is already in use on the target."""
-    for volume in move.volumes:
-        disk = volume.disk
-        if disk.kind is not DiskKind.CLOUDINIT or not volume.copied or volume.to != disk.storage:
-            continue
-        target = move.target.name
-        if move.state.user_of(target, disk.volid) or move.state.seen_on(target, disk.volid):
+    target = move.target.name
+    for disk in _copied_cloudinit_drives(move):
+        if SeenVolume(target, disk.volid) in disposable_on_target(move):
+            yield CLOUDINIT_NAME.found(
+                f"{target} has an old volume {disk.volid} of {move.guest.label}, which is deleted before the migration",
+                "nothing to do; it only has generated data",
+                severity=Severity.INFO,
+                guest=move.guest.vmid,
+                node=target,
+                volid=disk.volid,
+            )
+        elif move.state.user_of(target, disk.volid) or move.state.seen_on(target, disk.volid):
             yield _name_taken_finding(move.state, move.guest, disk, target)
+
+
+def _copied_cloudinit_drives(move: MoveFacts) -> Iterator[Disk]:
+    copied = (volume.disk for volume in move.volumes if volume.copied and volume.to == volume.disk.storage)
+    return (disk for disk in copied if disk.kind is DiskKind.CLOUDINIT)
+
+
+def disposable_on_target(move: MoveFacts) -> list[SeenVolume]:
+    """Return the old cloud-init volumes that are in the way of a move, and that are deleted before its request."""
+    if move.config is None or not move.config.disposable:
+        return []
+    in_the_way = (SeenVolume(move.target.name, disk.volid) for disk in _copied_cloudinit_drives(move))
+    return [volume for volume in in_the_way if volume in move.config.disposable]
+
+
+def as_started_by_ha(move: MoveFacts, findings: Iterable[Finding]) -> Iterator[Finding]:
+    """Yield the findings of a move that we do not request, so that no old volume is deleted for it."""
+    yield from (found for found in findings if found.id != CLOUDINIT_NAME.id or found.severity is not Severity.INFO)
+    disposable = {volume.volid for volume in disposable_on_target(move)}
+    for disk in _copied_cloudinit_drives(move) if disposable else ():
+        if disk.volid in disposable:
+            yield _name_taken_finding(move.state, move.guest, disk, move.target.name)
 
 
 def check_old_cloudinit_volumes(scope: Scope) -> Iterator[Finding]:

@@ -8,6 +8,7 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 
 from ..checks.cluster_faults import faults_on
+from ..checks.media import CLOUDINIT_NAME
 from ..model.cluster.resources import Guest
 from ..model.ha.ha_config import allowed_nodes
 from ..model.state import ClusterState
@@ -31,6 +32,9 @@ def objections_to_returns(state: ClusterState, node: str, guests: Sequence[Guest
     homes = {vmid: node for guest in guests for vmid in affinity.partner_group(guest.vmid)}
     plan = plan_return(as_in_service(state, node), homes, policy)
     stays = {stay.guest: stay.why for stay in plan.stays}
+    for move in plan.moves:
+        if CLOUDINIT_NAME.id in move.warnings:
+            stays[move.guest] = f"{node} has an old volume of its cloud-init drive, which HA does not delete"
     containers = [guest.vmid for guest in guests if guest.type == "lxc"]
     for_all = [*plan.problems, *budget_refusals(state.guests, policy, [containers])]
     found = {}

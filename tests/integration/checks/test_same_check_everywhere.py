@@ -64,7 +64,9 @@ def test_the_cloud_init_volume_that_a_failover_has_left(failback):
     for _moment in range(8):
         lab.advance(3)
         (found,) = audited(lab, "cloudinit-name")
-        assert "cloudinit-name" in fails(lab, "migrate", guest="100", target="pve1", check=True)
+        assert "cloudinit-name" in fails(
+            lab, "migrate", guest="100", target="pve1", check=True, features=["migrate", "move_disk", "ha"]
+        )
     assert audited(lab, "cloudinit-name", features=["audit"], shells=not failback) == [found]
     sh(lab, found.node, found.remedy.split("`")[1])
     lab.advance(300)

@@ -27,6 +27,7 @@ from tests.helpers.offsite_site import Site
 from tests.helpers.recovery_case import alive, copies, datasets, dead, kill, recover, running, vm
 from tests.integration.api import accounts
 from tests.integration.chaos.remote_operator import BACKUP, INCOMPLETE
+from tests.integration.checks import old_cloudinit
 from tests.integration.drain.passthrough import GPU, NODES
 from tests.integration.failover import drills
 from tests.integration.guards.proof import CODE, Proof
@@ -60,6 +61,17 @@ def a_container_is_moved_to_where_it_cannot_start(proof):
     call(lab, "migrate", {"guest": "200", "target": "pve2"} | ({} if proof.stays else {"preflight": "skip"}))
     assert running(lab), "the container has not gone back"
     return bool(lab.get("/nodes/pve2/tasks", {"typefilter": "vzstart", "errors": 1}))
+
+
+@case("delete-old-cloudinit")
+def a_large_volume_with_the_name_of_a_cloud_init_drive_is_deleted(proof):
+    proof.answers("execution.snapshot.old_cloudinit.is_disposable", True)
+    proof.answers("execution.move.old_cloudinit.is_disposable", True)
+    lab = old_cloudinit.after_failover()
+    old = lab.cluster.storages.find(old_cloudinit.VOLUME, "pve1")
+    old.size = 2**30
+    call(lab, "migrate", {"guest": "100", "target": "pve1"})
+    return lab.cluster.storages.find(old_cloudinit.VOLUME, "pve1") is not old
 
 
 @case("cancel")

@@ -7,6 +7,10 @@ BY_STEP = {
         "execution/changes.py": "refuse_blocking",
         "execution/node/cordon.py": "require_uncordoned require_in_service require_not_stopping",
     },
+    "delete-old-cloudinit": {
+        "execution/move/old_cloudinit.py": "free_old_cloudinit",
+        "execution/snapshot/old_cloudinit.py": "is_disposable",
+    },
     "cancel": {
         "execution/move/follow.py": "enforces_max_pause exceeds_max_pause has_endless_mirror",
         "execution/move/observe.py": "is_stalled_by_lost_target",
@@ -176,6 +180,7 @@ TESTS = (
     "tests/unit/checks/test_shutdowns.py",
     "tests/unit/replication/test_replica_set.py",
     "tests/unit/api/test_task_list.py",
+    "tests/integration/checks/test_old_cloudinit.py",
     "tests/integration/guards/test_irreversible_steps.py",
     "tests/integration/guards/test_irreversible_apply_steps.py",
 )

@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from dataclasses import dataclass, field
 
+from ...checks.media import CLOUDINIT_NAME
 from ...model.moves.move import Mode
 from ...model.verdicts.local_networks import local_nics
 from ...model.verdicts.protection import lost_by_move
@@ -76,7 +77,8 @@ class Handover:
         """Return whether HA migrates the VM live, with no disk to copy and nothing to undo."""
         move = entry.move
         is_live_by_ha = move.ha and move.mode is Mode.ONLINE and move.how is How.REQUEST
-        return is_live_by_ha and not (move.replica or move.disks or move.discs or move.relaxes)
+        has_steps = move.discs or move.relaxes or CLOUDINIT_NAME.id in move.warnings
+        return is_live_by_ha and not (move.replica or move.disks or has_steps)
 
     def _is_any_target_safe(self, entries: Collection[DrainMove]) -> bool:
         """Return whether each guest may go to each node that HA could choose, even if all others go there too."""
