@@ -88,6 +88,12 @@ class _Running:
     rate: float = 0.0
     share: int = 0
 
+    @property
+    def releases_at(self) -> int:
+        """The phase in which its share is free again. Only a copy that runs alone leaves the link idle in its tail."""
+        demand = self.job.demand
+        return 2 if demand is not None and not demand.may_share else 3
+
 
 def schedule(
     jobs: Sequence[Job], rates: Rates, limits: ParallelLimits, start: float, safe_rates: SafeRates | None = None
@@ -207,7 +213,9 @@ class _Schedule:
 
     def _holders(self, link: OneWayLink) -> list[_Running]:
         """Return the moves in progress that hold a part of a link."""
-        return [item for item in self.running if item.share and item.phase < 2 and link in item.job.links]
+        return [
+            item for item in self.running if item.share and item.phase < item.releases_at and link in item.job.links
+        ]
 
     def _share_for(self, job: Job, demand: Demand) -> int:
         """Return the KiB/s that a job gets if it starts now; 0 if it has to wait."""
@@ -260,7 +268,7 @@ class _Schedule:
             if item.until - moment > _MOMENT:
                 continue
             item.phase += 1
-            if item.phase == 2 and item.share:
+            if item.share and item.phase == item.releases_at:
                 self.load.hold(item.job.links, -item.share)
                 touched |= {item.job.source, item.job.target}
             if item.phase < 3:
