@@ -158,3 +158,15 @@ def test_a_token_that_cannot_read_the_size_goes_by_what_the_source_holds(used_on
     result = task(lab, "migrate", guest="100", target="pve2", features=["migrate"], shells=False)
     assert (vms_on(lab, "pve2") == {100}) == fits
     assert fits or "up to 20 GiB needed for unused0 of 100" in result["msg"]
+
+
+def test_the_disk_of_an_ha_partner_counts_once():
+    vm = {"node": "pve1", "memory": "1G", "disk": "ceph:1G", "ha": True}
+    guests = {100: vm, 101: vm | {"unused0": {"storage": "old", "size": "8G", "used": "6G"}}}
+    old = STORAGES["thin"] | {"content": "images", "size": "10G"}
+    storages = {"old": old, "ceph": {"type": "rbd", "pool": "vms", "content": "images"}}
+    rules = {"pair": {"type": "resource-affinity", "resources": ["vm:100", "vm:101"], "affinity": "positive"}}
+    lab = Lab.from_dict({"nodes": ["pve1", "pve2"], "storages": storages, "guests": guests, "ha": {"rules": rules}})
+    lab.advance(240)
+    succeeds(lab, "drain", node="pve1")
+    assert (vms_on(lab, "pve2"), free(lab, "pve2")) == ({100, 101}, 4)
