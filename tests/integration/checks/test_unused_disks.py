@@ -170,3 +170,13 @@ def test_the_disk_of_an_ha_partner_counts_once():
     lab.advance(240)
     succeeds(lab, "drain", node="pve1")
     assert (vms_on(lab, "pve2"), free(lab, "pve2")) == ({100, 101}, 4)
+
+
+def test_an_unused_disk_that_stays_keeps_no_other_vm_from_coming_home():
+    unused = {"storage": "old", "size": "70G", "used": "40G"}
+    guests = {100: {"node": "pve1", "running": False, "disk": "ceph:1G", "unused0": unused}}
+    lab = beside_a_full_vm(pve2_used="0G", more=guests)
+    with connected(lab):
+        job = Job(lab, nodes=["pve1"], restart_only=True, homing="end").run()
+    assert not job.error
+    assert "Migrating 1 guest to pve1" in job.text and vms_on(lab, "pve1") == {100, 101}

@@ -165,7 +165,7 @@ def _used_beyond_those_that_stay(state: ClusterState, storage: str, node: str, m
     for guest in state.guests_on(node):
         config = state.config(guest.vmid)
         if config is not None and (guest.vmid not in moves or guest.vmid in state.projected):
-            left -= sum(disk.size or 0 for disk in config.disks if disk.storage == storage)
+            left -= sum(config.used.get(disk.key, disk.size or 0) for disk in config.disks if disk.storage == storage)
     return max(0, left)
 
 
