@@ -13,6 +13,7 @@ from ..common.quantity import format_short_list, join_with_and, singular_or_plur
 from ..model.cluster.resources import Guest
 from ..model.ha.ha_config import NODES
 from ..model.state import ClusterState
+from ..model.verdicts.empty_jobs import has_no_volume_to_send
 from ..model.verdicts.protection import failover_nodes, nodes_of_rivals, recovery_choices, why_no_start
 from ..model.verdicts.replica import dataset_of, replicated_disks
 from .finding import Finding, Kind, Severity
@@ -41,7 +42,7 @@ def check_failover_kept(
     left = nodes_with_disks(after, replicas)
     if had and not left:
         yield _no_node_left(before, after, had)
-    elif lost := list(check_start_kept(after, guest, had, left)):
+    elif lost := [*check_start_kept(after, guest, had, left), *_check_relocation_kept(before, after)]:
         yield from lost
     elif unread := before.failed_read("storages") or before.failed_read("ha"):
         yield unread_refusal(FAILOVER_LOST, f"HA can still recover {guest.label} afterwards", unread, guest.vmid)
@@ -64,6 +65,23 @@ def check_start_kept(state: ClusterState, guest: Guest, had: Iterable[str], left
             f"keep its data on {able[0]}, or fix that first",
             guest=guest.vmid,
             nodes=able,
+        ).unless_accepted()
+
+
+def _check_relocation_kept(before: ClusterState, after: ClusterState) -> Iterator[Finding]:
+    """After a failed start, HA migrates a guest to another node. A job without a volume makes that fail."""
+    (guest,) = after.guests
+    jobs = [job.id for job in after.replication_jobs if not job.removing]
+    if not jobs or not has_no_volume_to_send(after, guest.vmid) or has_no_volume_to_send(before, guest.vmid):
+        return
+    reasons = {name: why_no_start(after, guest.vmid, name, ()) for name in recovery_choices(after, guest)}
+    if (unable := [name for name, why in reasons.items() if why]) and len(unable) < len(reasons):
+        yield FAILOVER_LOST.found(
+            f"HA may recover {guest.label} on {unable[0]}, where it cannot start ({reasons[unable[0]]}), and job"
+            f" {join_with_and(jobs)} without a disk would then keep it there",
+            "move its disks with guest_layout, which can remove the jobs too",
+            guest=guest.vmid,
+            nodes=unable,
         ).unless_accepted()
 
 

@@ -9,7 +9,7 @@ import pytest
 from tests.helpers import drift_case
 from tests.helpers.by_token import failing, fails, succeeds, task
 from tests.helpers.client import Lab
-from tests.helpers.recovery_case import job_states
+from tests.helpers.recovery_case import job_states, kill, running
 from tests.helpers.wire import scratch
 
 pytestmark = pytest.mark.plain_cluster("disks")
@@ -190,3 +190,14 @@ def test_a_policy_that_cannot_wait_for_the_first_copy_says_so():
     assert nodes_of(lab) == ["pve1"]
     succeeds(lab, "replication_policy", rules=rules, ha="create")
     assert nodes_of(lab) == ["pve1", "pve2"]
+
+
+@pytest.mark.parametrize(("guest", "is_refused"), [({"net": "lan"}, True), ({}, False)])
+def test_an_empty_job_does_not_keep_a_guest_on_a_node_where_it_cannot_start(guest, is_refused):
+    nfs = {"type": "nfs", "server": "10.0.0.5", "export": "/pve", "content": "images"}
+    storages = {"tank": {"type": "zfspool", "pool": "tank"}, "nfs": nfs}
+    lab = cluster({100: VM | guest | {"replicate": ["pve2", "pve3"]}}, nodes=THREE, storages=storages, **LAN)
+    result = task(lab, "move_disk", guest="100", disk="scsi0", storage="nfs", delete=True)
+    assert ("ha-failover-lost" in result.get("msg", "")) == is_refused == (not result["changed"])
+    succeeds(lab, "guest_layout", guest="100", storage="nfs", replicas=[])
+    assert running(kill(lab, seconds=900)) in ([(100, "pve2")], [(100, "pve3")])
