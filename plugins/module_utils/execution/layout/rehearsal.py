@@ -227,7 +227,7 @@ class Rehearsal:
                 lost = [replace(found.in_plan(with_offer=False), severity=Severity.WARN) for found in lost]
         left_out = list(check_no_disk_left_out(start, end))
         self._refuse(lost + left_out)
-        self.findings += lost + left_out
+        self.findings += [found.in_plan(with_offer=False) for found in (*lost, *left_out)]
         if not lost:
             before, after = (ha_recovery.check_ha_recovery(Scope(state)) for state in (start, end))
             self.findings += new_findings(before, after)
