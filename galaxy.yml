@@ -4,7 +4,7 @@
 
 namespace: pve
 name: mobility
-version: 2.1.0
+version: 2.2.0
 readme: README.md
 authors:
   - pve.mobility contributors

@@ -2632,6 +2632,11 @@ releases:
         unless its target is seen to encrypt it. An encrypted disk could be stored
         in clear text. Repair the login, or accept ``disk-encryption-unknown``, for
         a job ``replica-decrypted``.
+      - migrate, drain, rolling_upgrade, replication_job - an unused local disk counts
+        against the space on the target, if the login has ``VM.Config.Disk`` to read
+        its size. It counted as empty, so a copy could fail, or fill the pool. If
+        a task is now refused, remove the disk, free space, or set the ``accept``
+        that the message names.
       - move_disk, drain_storage - after a move to ZFS, the guest's enabled replication
         jobs run at once. For an HA-managed guest, the task waits for them, and fails
         if one fails. Its token needs VM.Replicate, which the features ``sync`` and
@@ -2644,10 +2649,6 @@ releases:
         is refused with ``ha-failover-lost``. HA could pick the node without them,
         and the guest stayed off. Narrow the guest''s strict HA rule first, or use
         ``guest_layout``, ``ha: create`` or ``replication_ha: create``.'
-      - migrate, drain, rolling_upgrade, replication_job - an unused local disk counts against
-        the space on the target, if the login has ``VM.Config.Disk`` to read its size. It
-        counted as empty, so a copy could fail, or fill the pool. If a task is now refused,
-        remove the disk, free space, or set the ``accept`` that the message names.
       bugfixes:
       - Advice - ``backup-lost`` names the storage that the target lacks. The audit
         no longer says that ``zfs_storage`` empties unlisted datasets. The refusals
@@ -2710,15 +2711,13 @@ releases:
       - migrate, drain, rolling_upgrade, apply, remote_migrate - never send or advise
         a ``bwlimit`` above 2047 MiB/s, and lower a higher one. Proxmox VE lets such
         a limit overflow, so offline copies crawled.
-      - replication_policy, apply - the HA rules for replicas can be written in a cluster that
-        is halfway from 8.4 to 9, and if they name a guest that has left HA. They keep their comments.
       - migrate, follow - the node that a replicated container has left also drops
         its page cache after ``wait=false``, or after a run was killed. ``follow``
         or the next migration, drain or upgrade makes the drop, and ``status`` names
         it until then. Give ``follow`` the inventory with SSH that ``migrate`` has.
-      - move_disk, drain_storage - fail if a guest has crashed after its disks have moved,
-        also if it was migrated before the task. That was taken for a shutdown by the guest
-        itself. Start the guest as the message says.
+      - move_disk, drain_storage - fail if a guest has crashed after its disks have
+        moved, also if it was migrated before the task. That was taken for a shutdown
+        by the guest itself. Start the guest as the message says.
       - playbooks migrate and move_disk - obey ``-e on_timeout``, which they ignored.
         Omit ``on_timeout=cancel`` if a move should continue after ``move_timeout``.
       - replication_job, replication_policy - on Proxmox VE 8.4, report a missing
@@ -2729,6 +2728,9 @@ releases:
         new jobs of the task. Free space, make the volumes thin, or accept ``space-source``.
       - replication_policy, apply - no longer overwrite the nodes of one of their
         HA rules that somebody has narrowed by hand.
+      - replication_policy, apply - the HA rules for replicas can be written in a
+        cluster that is halfway from 8.4 to 9, and if they name a guest that has left
+        HA. They keep their comments.
       - 'replication_policy, apply - write a guest''s HA rule before they remove its
         replica. With ``ha: create``, the old replica and the old rule stay until
         each node of the new rule has its first copy. Run the policy again then.'
@@ -2738,11 +2740,11 @@ releases:
       - rolling_upgrade - names the Python package charset-normalizer before any change
         if it is missing, as with Ubuntu's ``python3-requests``. Upgrades failed with
         "The plan is no longer in the journal". Run ``pip install charset-normalizer``.
-      - rolling_upgrade, upgrade_plan - a node in ``last`` comes last even if it runs an
-        older version, unless the guests of other nodes need it first. It was rebooted
-        first. ``order`` and ``last`` also hold among the nodes that need no reboot.
       - rolling_upgrade, drain - a guest's uptime no longer counts as its boot time
         and downtime if the first look at it is slow.
+      - rolling_upgrade, upgrade_plan - a node in ``last`` comes last even if it runs
+        an older version, unless the guests of other nodes need it first. It was rebooted
+        first. ``order`` and ``last`` also hold among the nodes that need no reboot.
       - 'zfs_storage, drain_storage - in a play for ``GROUP[0]``, the roles fail for
         what is left on the other nodes. Use ``hosts: localhost`` or ``run_once: true``
         for the whole cluster, or name the host to work on it alone.'
@@ -2758,7 +2760,7 @@ releases:
       release_summary: A guest that would have survived the loss of its node before
         a task survives it afterwards, whichever node HA picks. The new module ``guest_layout``
         gives a guest its node, storage and replicas in one task. The automatic ``bwlimit``
-        costs little more than the room for corosync. Some plays that were green,
+        slows copies less, and still leaves corosync room. Some plays that were green,
         although a guest was left off or unprotected, now fail. Each entry says what
         to change.
       security_fixes:
@@ -2785,3 +2787,87 @@ releases:
       name: guest_layout
       namespace: ''
     release_date: '2027-01-08'
+  2.2.0:
+    changes:
+      breaking_changes:
+      - A replica is not deleted while the guest's node lacks or cannot read a disk.
+        Restore the guest, or accept ``replica-only-copy``.
+      - A replica that may have a failed node's last writes is not overwritten or
+        deleted. Run ``recover_node`` while that node is dead, set the data aside
+        with ``repair`` afterwards, or accept ``replica-newer-data``.
+      - A task is refused if HA could afterwards not start a guest, as on a node without
+        its VNet. Choose another replica, use ``guest_layout``, or accept ``ha-failover-lost``.
+      - An unused disk that cannot be measured and may not fit is refused, except
+        on its way home. Remove it, or accept ``space-unsure``.
+      - Disk moves refuse to take a replicated guest's disk with ``replicate=0`` off
+        shared storage. Remove ``replicate=0``, or accept ``replica-skipped``.
+      - guest_layout - a node that lacks the VM's cloud-init snippet is refused. Copy
+        it there, or accept ``snippet-local``.
+      - guest_layout - without SSH, moving a disk off ZFS is refused, because that
+        deletes snapshots which cannot be seen. Add the node to the inventory, or
+        accept ``zfs-snapshots-unknown``.
+      - guest_layout - without ``node``, ``replicas`` that only differ by a failover
+        are refused. Set ``node``.
+      - move_disk - refuses to make two disks of a volume that is attached twice.
+        Attach it once, or accept ``disk-aliased``.
+      - move_disk, drain_storage - without VM.Replicate, refuse a shutdown during
+        which a scheduled run could break the guest's job. Grant it, or accept ``disk-replica-lost``.
+      - replication_policy - ``ha=create`` names no node without a copy, so it waits
+        for a guest's first one. If that times out, run it again.
+      bugfixes:
+      - A replica stays until the job that replaces it has run, and that job inherits
+        its schedule and rate.
+      - A stopped rival no longer hides a node that HA may choose.
+      - After a failover, tasks and ``status`` say to run ``recover_node`` before
+        the dead node boots.
+      - Before qemu-server 9.2.16, local disks beside a shared device path are refused
+        a live migration.
+      - Busy VMs no longer crawl on corosync's only link, and a first copy that a
+        task awaits no longer fills it. A job without ``rate`` borrows a safe one
+        meanwhile.
+      - Disk moves no longer break a replication job by deleting a volume that a run
+        has yet to send. They pause the job meanwhile.
+      - Disk moves no longer shut down a protected container whose volumes Proxmox
+        VE 9.3 refuses to move.
+      - Disk moves refuse a disk that would get the name of an old replica, or of
+        a missing disk.
+      - Migrations to the target of a job without volumes are refused instead of aborting.
+        A disk move that leaves such a job warns.
+      - Our HA rules grow by each working replica, keep priorities, survive failed
+        and concurrent writes, and stay if you have narrowed them.
+      - Unused disks on LVM-thin no longer block work that fits. With SSH, ``lvs``
+        measures them.
+      - With ``Datastore.Allocate``, a migration deletes the VM's cloud-init volume
+        that a failover left on the target.
+      - apply - no longer fails for its own migration.
+      - drain - ``state=restored`` starts a container that an interrupted migration
+        left off.
+      - failover_drill - runs the program of an OCI container, and keeps to an enforced
+        ``next-id``.
+      - guest_layout - finishes an interrupted migration, and drops the stale pages
+        that it has left.
+      - guest_layout - keeps a guest on its node from the move to ZFS until its first
+        copy, replicates what has moved if a move fails, and counts the replicas of
+        other forks.
+      - guest_layout - no longer refuses a cloud-init drive, a disk of half the pool,
+        or a guest's own unused disk.
+      - replication_policy - old volumes of one guest no longer stop the others.
+      - rolling_upgrade - ``homing`` puts back a replica that migrations have displaced.
+      minor_changes:
+      - An unset ``timeout`` is one hour plus twice the time of the copies that it
+        covers, in all modules. Set ``1h`` for the old limit.
+      - The site example keeps its guests in that file, and has one task for them.
+        Copies of the earlier example keep working.
+      - export, export_info - ``layouts`` writes where all guests are.
+      - guest_layout - ``layouts`` takes many guests, with one plan, and works side
+        by side. ``storage`` may name each disk. ``bwlimit``, ``stop_timeout`` and
+        ``parallel`` are new.
+      - lab - gives the new fields of Proxmox VE 9.2.41. Its state has format 10,
+        and older ones still open.
+      release_summary: No task deletes or overwrites a guest's only or newest copy
+        without a consent, also after a failover. ``guest_layout`` takes many guests
+        in one task with one plan, and ``export`` writes their file. Each breaking
+        change says what to do.
+    fragments:
+    - 2.2.0.yml
+    release_date: '2027-01-09'

@@ -28,7 +28,7 @@ from pve_lab.pve.tasks import Task
 from pve_lab.pve.traits import Traits
 from pve_lab.sim.engine import Engine
 
-FORMAT = 9
+FORMAT = 10
 _NOT_KEPT = frozenset({"pipes", "pools", "mapped", "cached"})
 
 
