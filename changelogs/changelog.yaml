@@ -2813,7 +2813,7 @@ releases:
       - move_disk, drain_storage - without VM.Replicate, refuse a shutdown during
         which a scheduled run could break the guest's job. Grant it, or accept ``disk-replica-lost``.
       - replication_policy - ``ha=create`` names no node without a copy, so it waits
-        for a guest's first one. If that times out, run it again.
+        for a guest's first one. If that fails, run it again.
       bugfixes:
       - A replica stays until the job that replaces it has run, and that job inherits
         its schedule and rate.

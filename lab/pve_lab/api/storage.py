@@ -205,7 +205,8 @@ def _may_see(call: Call, row: dict[str, Any]) -> bool:
     """pve-storage Storage.pm:check_volume_access for somebody without Datastore.Allocate."""
     match row["content"]:
         case "images" | "rootdir":
-            return "vmid" in row and call.may(f"/vms/{row['vmid']}", "VM.Config.Disk")
+            allowed = "vmid" in row and call.may(f"/vms/{row['vmid']}", "VM.Config.Disk")
+            return allowed and call.may(f"/storage/{call['storage']}", "Datastore.Audit")
         case "backup":
             storage = f"/storage/{call['storage']}"
             allowed = "vmid" in row and call.may(f"/vms/{row['vmid']}", "VM.Backup")

@@ -126,3 +126,10 @@ def test_a_moved_disk_does_not_take_the_name_of_a_missing_one(module, options):
     sh(lab, "pve1", f"zfs destroy {before['scsi1'].partition(',')[0].replace(':', '/')}")
     assert "volume-missing" in fails(lab, module, guest="100", storage="tank", **options)
     assert lab.get("/nodes/pve1/qemu/100/config") == before
+
+
+def test_a_disk_that_the_token_may_not_list_is_not_taken_for_missing():
+    lab = cluster({100: {"node": "pve1", "disks": {"scsi0": "nfs:1G", "scsi1": "tank:1G"}}})
+    least = [("/vms", "VM.Audit"), ("/vms", "VM.Config.Disk"), ("/storage", "Datastore.AllocateSpace")]
+    succeeds(lab, "move_disk", guest="100", disk="scsi0", storage="tank", privileges=least, shells=False)
+    assert lab.get("/nodes/pve1/qemu/100/config")["scsi0"].startswith("tank:")

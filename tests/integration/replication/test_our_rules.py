@@ -9,7 +9,7 @@ import pytest
 from tests.helpers import drift_case
 from tests.helpers.by_token import failing, fails, succeeds, task
 from tests.helpers.client import Lab
-from tests.helpers.recovery_case import job_states, kill, running
+from tests.helpers.recovery_case import bring_back, job_states, kill, running
 from tests.helpers.wire import scratch
 
 pytestmark = pytest.mark.plain_cluster("disks")
@@ -201,3 +201,42 @@ def test_an_empty_job_does_not_keep_a_guest_on_a_node_where_it_cannot_start(gues
     assert ("ha-failover-lost" in result.get("msg", "")) == is_refused == (not result["changed"])
     succeeds(lab, "guest_layout", guest="100", storage="nfs", replicas=[])
     assert running(kill(lab, seconds=900)) in ([(100, "pve2")], [(100, "pve3")])
+
+
+@pytest.mark.parametrize("way", ["replication_policy", "apply"])
+def test_the_night_after_a_failover_keeps_the_failed_node_in_the_rule(way):
+    lab = kill(cluster({100: VM | {"replicate": ["pve2"]}}, {"replicas-pve1-pve2": ours(100)}), seconds=600)
+    ask(lab, way, ["pve1", "pve2"])
+    bring_back(lab, seconds=2400)
+    assert running(kill(lab, "pve2", seconds=600)) == [(100, "pve1")]
+
+
+def test_a_policy_is_not_green_while_a_first_copy_waits_for_its_node():
+    lab = kill(cluster({100: VM}), "pve2", seconds=120)
+    assert "HA cannot recover 100" in ask(lab, "replication_policy", ["pve1", "pve2"], nights=1)["msg"]
+    bring_back(lab, "pve2", seconds=600)
+    assert not ask(lab, "replication_policy", ["pve1", "pve2"], nights=1).get("failed")
+    assert running(kill(lab, seconds=600)) == [(100, "pve2")]
+
+
+def test_a_small_guest_gets_its_failover_while_a_large_one_is_still_copied():
+    large = VM | {"node": "pve2", "disk": {"storage": "tank", "size": "100G", "used": "100G"}}
+    lab, rules = cluster({100: VM, 101: large}), [{"guests": {"vmids": [100, 101]}, "replicas": ["pve1", "pve2"]}]
+    advance, seen = lab.advance, []
+
+    def watching(seconds):
+        advance(seconds)
+        seen.append({(row["resources"], row["nodes"].count("pve")) for row in lab.get("/cluster/ha/rules")})
+
+    with mock.patch.object(lab, "advance", watching):
+        succeeds(lab, "replication_policy", rules=rules, ha="create")
+    assert {("vm:100", 2), ("vm:101", 1)} in seen
+
+
+def test_a_node_whose_networks_cannot_be_read_does_not_join_the_rule():
+    lab = cluster(
+        {100: VM | {"net": "lan", "replicate": THREE[1:]}}, {"replicas-pve1-pve3": ours(100, nodes=THREE[::2])}, **LAN
+    )
+    with failing(lab, {"match": {"path": "pve2/network"}, "effect": {"status": 500, "reason": "got no answer"}}):
+        ask(lab, "replication_policy", THREE, nights=1)
+    assert ["pve2" in row["nodes"] for row in lab.get("/cluster/ha/rules")] == [False]

@@ -279,3 +279,13 @@ def test_a_migration_is_no_failover():
     assert lab.cluster.guest(100).node == "pve2"
     moves(lab, "scsi0")
     assert not is_paused(lab)
+
+
+@pytest.mark.parametrize(
+    ("module", "options"), [("migrate", {"guest": "100", "target": "pve2"}), ("drain", {"node": "pve1"})]
+)
+def test_the_pause_of_a_killed_task_does_not_strand_the_guest(module, options):
+    lab = killed_between_the_disks()
+    lab.advance(7200)
+    succeeds(lab, module, **options)
+    assert lab.cluster.guest(100).node == "pve2" and not is_paused(lab)

@@ -208,3 +208,8 @@ def test_the_first_copies_that_rules_await_leave_corosync_room(module, options):
     succeeds(lab, module, **options)
     assert link.full_s < 60 and rates(lab) == []
     assert [row["target"] for row in lab.get("/nodes/pve1/replication") if row["last_sync"]] == ["pve3"]
+
+
+@pytest.mark.parametrize("layouts", [False, True])
+def test_an_export_does_not_keep_a_borrowed_rate(layouts):
+    assert "only has for its first copy" in task(killed_with_the_rate(), "export_info", layouts=layouts)["msg"]

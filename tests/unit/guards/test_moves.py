@@ -133,7 +133,7 @@ def test_a_move_only_hangs_if_nothing_is_copied_to_a_dead_target(change, offline
         ({"disk.volid": "tank:vm-101-disk-0", "renamed": True}, [Severity.WARN]),
         ({"disk.volid": "tank:vm-101-cloudinit", "disk.kind": DiskKind.CLOUDINIT}, []),
         ({"aliases": ["scsi1"]}, [Severity.BLOCK]),
-        ({"aliases": ["scsi1"], "delete": False}, []),
+        ({"aliases": ["scsi1"], "delete": False}, [Severity.BLOCK]),
     ],
 )
 def test_a_volume_that_others_use_is_not_deleted(change, found):

@@ -14,7 +14,8 @@ HAS_NO = "This task has no option {}: take that step with pve.mobility.{}"
     [
         ("use a restart migration (mode=restart)", ". " + HAS_NO.format("mode", "migrate")),
         ("Or migrate it with eject=true and mode=restart.", f" {HAS_NO.format('eject or mode', 'migrate')}."),
-        ("Raise stop_timeout", ". " + HAS_NO.format("stop_timeout", "migrate or pve.mobility.move_disk")),
+        ("Set on_timeout: cancel", ". " + HAS_NO.format("on_timeout", "migrate or pve.mobility.move_disk")),
+        ("Raise stop_timeout", ""),
         ("See pve.mobility.status. Add repair: true", ". " + HAS_NO.format("repair", "replication_job")),
         ("set allow_stop: true, raise timeout, or set accept=a", ""),
         ("leave this copy, or delete it with remote_migrate and delete=true", ""),

@@ -176,7 +176,8 @@ def test_all_from_one_storage() -> None:
 
 
 def test_a_list_is_kept_in_its_order_and_what_is_there_is_left_alone() -> None:
-    decision = decide(cluster(), "unused0", "scsi1", "scsi0", storage="tank")
+    listed = {"/nodes/pve1/storage/tank/content": [{"volid": "tank:vm-100-disk-0", "content": "images"}]}
+    decision = decide(cluster(**listed), "unused0", "scsi1", "scsi0", storage="tank")
     assert steps(decision) == [("unused0", "raw"), ("scsi0", "raw")]
     assert [disk.key for disk in decision.there] == ["scsi1"]
 

@@ -113,7 +113,7 @@ MANAGED = replace(VM, hastate="started")
         ("ceph", VM, ",replicate=0", {}, True),
         ("fast", VM, "", {}, True),
         ("fast", VM, "", {"preflight": "skip"}, False),
-        ("ceph", MANAGED, "", {}, False),
+        ("ceph", MANAGED, "", {}, True),
         ("half", MANAGED, "", {}, True),
     ],
 )

@@ -17,6 +17,7 @@ from ...planning.drift.found import FoundCluster
 from ...planning.drift.text import file_text
 from ..guest.identity import read_occupants
 from ..locate import read_resources
+from ..replication.paused import refuse_exporting_borrowed_rates
 from ..rights import read_rights, require_privileges
 from .outdated import known_identities, refresh_variables
 from .read import read_found_cluster, why_unknown
@@ -64,5 +65,6 @@ def _require_settled(found: FoundCluster) -> None:
             raise PermissionDenied(f"The export would be incomplete. {why}")
     for owed in owed_settings(found.records):
         raise Conflict(f"The file would keep a change that is only temporary. {owed.refusal}")
+    refuse_exporting_borrowed_rates(found.records)
     if any(map(holding_recovery_node, found.state.replication_jobs)):
         raise Conflict("Unfinished work keeps replication jobs disabled. Finish it first: see pve.mobility.status.")

@@ -17,8 +17,10 @@ from ...model.records.record import printable_line
 from ...planning.drift.text import flow_yaml
 from ...planning.layout.outlook import JudgedStep
 from ...planning.layout.wish import Wish, storages_by_disk, users_replicas
+from ...work.record import Records
 from ..locate import read_resources
 from ..move.in_progress import shows_no_move
+from ..replication.paused import refuse_exporting_borrowed_rates
 from ..rights import read_rights, require_privileges
 from .earlier_work import describe_unfinished_work
 from .read import LayoutPlan, plan_for, read_plans
@@ -42,6 +44,7 @@ def export_layouts(session: Session) -> dict[str, Any]:
     require_privileges(read_rights(session), ["export_info"], "for a complete export")
     if lines := describe_unfinished_work(session):
         raise Conflict("\n".join(["The file would keep places that are only temporary. Finish this first.", *lines]))
+    refuse_exporting_borrowed_rates(Records(session).all(60.0))
     seen = read_resources(session)
     plans, errors = read_plans(session, seen, {str(guest.vmid): Wish() for guest in seen.guests})
     names = Counter(guest.name.lower() for guest in seen.guests)

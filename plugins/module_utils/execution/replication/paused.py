@@ -10,8 +10,10 @@ from dataclasses import replace
 from ...api.errors import Conflict
 from ...api.session import Session
 from ...model.records.notes import NoteKind
+from ...model.records.record import LIMITED, WorkRecord
 from ...model.replication.jobs import ReplicationJob
 from ...planning.loans.jobs import paused_job_ids, pauses_in
+from ...planning.loans.loan import loans_of_kind
 from ...work.record import Records
 
 
@@ -35,4 +37,14 @@ def refuse_ending_pauses(session: Session, job_ids: Collection[str]) -> None:
             raise Conflict(
                 f"{note.who} moves disks of guest {NoteKind.JOBS.about(note)}, and enables job {paused[0]} afterwards."
                 " Run this again then."
+            )
+
+
+def refuse_exporting_borrowed_rates(records: Iterable[WorkRecord]) -> None:
+    """:raises Conflict: a job has a rate that it only borrows for a first copy."""
+    for note in NoteKind.JOBS.among(records):
+        for loan in loans_of_kind(note, LIMITED):
+            raise Conflict(
+                f"The file would keep the rate that job {loan.subject} only has for its first copy. Finish that task"
+                " first: see pve.mobility.status."
             )

@@ -65,12 +65,12 @@ class PolicyRules:
         return [replace(plan, awaits_rule=True) if plan.guest.vmid in held else plan for plan in plans]
 
     def without_failover(self, plans: Iterable[GuestPlan]) -> dict[int, list[ReplicationJob]]:
-        """Return by VMID the jobs without whose first copy HA can recover their guest nowhere, if they can run."""
+        """Return by VMID the jobs without whose first copy HA can recover their guest nowhere."""
         found = {}
         for plan in (plan for plan in plans if plan.guest.sid in self._ruled and plan.online(plan.guest.node)):
-            copies = self._copies(plan)
-            jobs = [job for job in plan.jobs_afterwards if job.target in copies.coming and plan.online(job.target)]
-            if jobs and not copies.complete:
+            copies, rule = self._copies(plan), self._ours.get(plan.guest.sid)
+            jobs = [job for job in plan.jobs_afterwards if job.target in copies.coming]
+            if jobs and not copies.complete and copies.kept.isdisjoint(rule.nodes if rule is not None else ()):
                 found[plan.guest.vmid] = jobs
         return found
 

@@ -8,7 +8,7 @@ A running job has a ``pid``. Afterwards it has a newer ``last_sync`` or a higher
 from __future__ import annotations
 
 import enum
-from collections.abc import Hashable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass
 
 from ...api import read
@@ -88,12 +88,15 @@ def run_jobs(
     limit: TimeLimit,
     report: Report,
     asked: Mapping[str, AwaitedRun] | None = None,
+    *,
+    after_some: Callable[[], None] = lambda: None,
 ) -> dict[str, Replica]:
     """Run the jobs of many guests side by side, and return the verdict on each replica afterwards, by job ID.
 
     The wait for a job ends when it has run, when one of its nodes is offline, or at the time limit.
 
     :param asked: the runs that have been requested already, by job ID.
+    :param after_some: is called when the wait for some jobs has ended, and goes on for others.
     """
     runs = dict(asked or {})
     waiting = set(ids)
@@ -110,6 +113,8 @@ def run_jobs(
             run = runs.setdefault(job.id, AwaitedRun.next_of(job))
             if job.target in online and not job.disabled and run.advance(session, job) is RunOutcome.WAITING:
                 waiting.add(job.id)
+        if 0 < len(waiting) < len(jobs):
+            after_some()
         return not waiting
 
     def wait_until(deadline: float | None) -> bool:

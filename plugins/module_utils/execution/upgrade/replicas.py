@@ -14,7 +14,7 @@ from ...model.cluster.resources import Guest
 from ...planning.upgrade.policy import Homing
 from ...planning.upgrade.progress import ReplicaPlaces
 from ...work.owner import NotOwner
-from ..replication import job as replication_job
+from ..loans.copy_rates import replicate_with_safe_rates
 from ..replication.request import ReplicationRequest
 from .run import UpgradeRun
 
@@ -65,7 +65,7 @@ def _replace_replicas(run: UpgradeRun, guest: Guest, strays: set[str], wanted: s
     row = guest.node if guest.node in run.progress.nodes else list(run.progress.nodes)[-1]
     run.require_lease()
     try:
-        replication_job.run(run.session, request, run.task.report)
+        replicate_with_safe_rates(run.session, request, run.task.report, check=False)
     except NotOwner:
         raise
     except MobilityError as error:

@@ -29,7 +29,7 @@ _LASTING = frozenset(
 
 
 class StartObstacles:
-    """Answers for a guest and a node. What is unknown is no obstacle.
+    """Answers for a guest and a node. What the user may not read is no obstacle, but a failed read is.
 
     :param read: returns a snapshot with the guests and all nodes. It is called once, for the first question.
     """
@@ -50,6 +50,8 @@ class StartObstacles:
         guest, config, node = state.guest(vmid), state.config(vmid), state.node(name)
         if guest is None or config is None or node is None or guest.node == name:
             return ()
+        if node.online and state.failed_read("node_facts.interfaces", name):
+            return (StartObstacle(f"the networks of {name} could not be read"),)
         move = self._moves.move(replace(guest, status="stopped"), node, Mode.RESTART)
         found = (item for item in judge_start(replace(move, ha=None)) if item.id in _LASTING)
         obstacles = [StartObstacle(item.message) for item in found if not item.evidence.get("unsure")]

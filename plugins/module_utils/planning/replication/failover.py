@@ -19,6 +19,7 @@ class Copies:
     :ivar complete: the nodes that have a copy.
     :ivar working: those of them whose job is known to keep it current.
     :ivar coming: the nodes whose first copy is on its way.
+    :ivar kept: the wanted nodes that have a job already. After a failover, no job shows its copy until it has run.
     """
 
     node: str
@@ -26,6 +27,7 @@ class Copies:
     complete: frozenset[str]
     working: frozenset[str]
     coming: frozenset[str] = frozenset()
+    kept: frozenset[str] = frozenset()
 
     @classmethod
     def of(cls, node: str, jobs: Iterable[ReplicationJob], staying: Collection[ReplicationJob]) -> Copies:
@@ -37,7 +39,9 @@ class Copies:
         complete = frozenset(job.target for job in jobs if not job.has_never_run_here)
         working = frozenset(job.target for job in jobs if job.last_sync and not (job.fail_count or job.disabled))
         coming = frozenset(job.target for job in staying if not job.disabled) - complete
-        return cls(node, frozenset(job.target for job in staying), complete, working=working, coming=coming)
+        wanted = frozenset(job.target for job in staying)
+        kept = wanted.intersection(job.target for job in jobs)
+        return cls(node, wanted, complete, working=working, coming=coming, kept=kept)
 
 
 class Failover(NamedTuple):
@@ -59,6 +63,7 @@ def plan_failover(copies: Copies, rule: HaRule | None, can_start: Callable[[str]
     if rule is None:
         return Failover(frozenset({copies.node, *filter(can_start, staying)}), may_go)
     named = frozenset(rule.nodes)
+    staying |= named & copies.kept
     lacking = (staying & copies.working) - named
     if named - staying == {copies.node} and any(map(rule.has_lost, lacking)):
         # Somebody has narrowed it.
