@@ -18,9 +18,9 @@ LAYOUT_OPTIONS = (
 
 
 def layout_entries(options: Mapping[str, Any]) -> Mapping[str, Mapping[str, Any]]:
-    """Return the entries of a task by guest; none if it has no ``layouts``."""
+    """Return the entries of a task by guest; none if it has no ``layouts``. YAML makes a number of a VMID."""
     entries = options.get("layouts")
-    return entries if isinstance(entries, Mapping) else {}
+    return {str(guest): entry for guest, entry in entries.items()} if isinstance(entries, Mapping) else {}
 
 
 @contextmanager

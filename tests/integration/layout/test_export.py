@@ -47,7 +47,7 @@ def test_each_guest_has_a_line_without_what_would_cause_a_step():
         **dict.fromkeys((104, 105, 106), on_nfs),
         "1e3": {"node": "pve3", "storage": "tank", "replicas": []},
     }
-    assert "# replicas: [pve2] is left out, because the task would restrict HA to pve1 and pve2." in text
+    assert "With replicas: [pve2], the first run would restrict HA to pve1 and pve2." in text
 
 
 def test_the_guests_of_a_dead_node_are_left_out():
@@ -55,15 +55,18 @@ def test_the_guests_of_a_dead_node_are_left_out():
     assert list(layouts) == ["no"] and "pve3, which is offline" in text
 
 
-@pytest.mark.long
+@pytest.mark.always
 @pytest.mark.own_lab
 def test_the_playbook_only_writes_that_file_and_keeps_an_edited_one(tmp_path):
-    with running_lab({"nodes": ["pve1", "pve2"], "storages": STORAGES, "guests": {100: GUESTS[100]}}) as lab:
+    guests = {vmid: GUESTS[vmid] for vmid in (100, 104, 105)}
+    with running_lab({"nodes": ["pve1", "pve2"], "storages": STORAGES, "guests": guests}) as lab:
         site, file = Site(lab, tmp_path), tmp_path / "guests.yml"
         words = ("pve.mobility.export", "-e", "layouts=guests.yml")
         ok(site.run(*words))
         written = file.read_text()
         assert "  web: {node: pve1" in written and not (tmp_path / "cluster.yml").exists()
+        play = [{"hosts": "localhost", "tasks": [{"pve.mobility.guest_layout": {"layouts": "{{ pve_layouts }}"}}]}]
+        assert "changed=0" in ok(site.run(site.write("site.yml", play), "-e", "@guests.yml"))
         file.write_text(edited := written.replace("[pve2]", "[]"))
         assert "overwrite=true" in site.run(*words) and file.read_text() == edited
         ok(site.run(*words, "-e", "overwrite=true"))

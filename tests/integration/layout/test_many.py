@@ -106,6 +106,13 @@ def test_for_a_swap_only_a_guest_that_migrates_live_waits_on_a_third_node(guest,
     assert [node for _vmid, node in running(lab)] == then
 
 
+def test_a_refusal_names_the_refused_guest_that_was_to_make_room():
+    replicated = LARGE | {"node": "pve2", "disk": "tank:1G", "replicate": ["pve1"]}
+    lab = cluster({100: LARGE | {"node": "pve1"}, 101: replicated})
+    result = task(lab, "guest_layout", layouts={"100": {"node": "pve2"}, "101": {"node": "pve1", "replicas": ["pve1"]}})
+    assert "take 101 vm101 off pve2, but that is refused too" in result["guests"]["100"]["msg"]
+
+
 def test_a_guest_that_is_not_listed_is_not_taken_along():
     lab = cluster({100: VM | {"node": "pve1", "ha": True}, 101: VM | {"node": "pve1", "ha": True}})
     pair = {"rule": "pair", "type": "resource-affinity", "affinity": "positive", "resources": "vm:100,vm:101"}

@@ -312,9 +312,7 @@ TABLE = {
     },
     "guest_layout": {
         "guest": Row("101", node_of(101), "pve1", "pve2", {"node": "pve2"}),
-        "layouts": Row(
-            {"101": {}}, node_of(101), "pve1", "pve2", {"guest": None, "node": "pve2"}, ends=("invalid", OK)
-        ),
+        "layouts": Row({101: {}}, node_of(101), "pve1", "pve2", {"guest": None, "node": "pve2"}, ends=("invalid", OK)),
         "node": Row("pve2", node_of(100), "pve1", "pve2"),
         "storage": Row("fast", storages, "tank nas", "fast fast"),
         "bwlimit": Row("5M", takes_minutes, False, True, {"storage": "fast"}),

@@ -86,7 +86,7 @@ def _entry_of(plan: LayoutPlan) -> _Entry:
         return _Entry(None, f"left out, because {why}")
     replicas = sorted(users_replicas(plan.state, guest), key=natural_sort_key)
     if why := _first_run(plan, replace(wish, replicas=tuple(replicas))):
-        return _Entry(place, f"replicas: {flow_yaml(replicas)} is left out, because {why}")
+        return _Entry(place, f"its replication is not managed here. With replicas: {flow_yaml(replicas)}, {why}")
     return _Entry(place | {"replicas": replicas} | _common_settings(plan))
 
 
@@ -97,7 +97,7 @@ def _first_run(plan: LayoutPlan, wish: Wish) -> str:
     except MobilityError as error:
         return error.message
     words = [JudgedStep(step, plan.guest.node).what for step in steps]
-    return f"the task would {join_with_and(words)}." if words else ""
+    return f"the first run would {join_with_and(words)}." if words else ""
 
 
 def _common_settings(plan: LayoutPlan) -> dict[str, Any]:

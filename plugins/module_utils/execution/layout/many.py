@@ -17,7 +17,7 @@ from ...api.errors import Blocked, Invalid, MobilityError
 from ...api.session import Session
 from ...checks.corosync_link import exposed_nodes
 from ...common.grouped import group_by_key
-from ...common.quantity import format_count, format_duration, join_with_and
+from ...common.quantity import format_count, format_duration, format_short_list, join_with_and
 from ...model.moves.state_after import with_guest_started
 from ...planning.layout.steps import Operation
 from ...planning.layout.turns import Turn, expected_ends, next_turns, plan_turns
@@ -133,11 +133,16 @@ class _ManyRun:
             state = with_guest_started(state, item.plan.guest.vmid)
         with self.session.reading_once():
             order = Order(self.session, state).with_all(wanted)
-        for name, error in order.refused.items():
-            self._fail(name, error)
+        refused = [item for item in wanted if item.request.guest in order.refused]
+        for item in refused:
+            error = order.refused[item.request.guest]
+            if isinstance(error, Blocked):
+                error.message += _describe_guests_in_the_way(item, refused)
+            self._fail(item.request.guest, error)
         for rehearsal in order.rehearsals:
             name = rehearsal.request.guest
-            self.runs[name].show(rehearsal)
+            is_detour = rehearsal.request != self.runs[name].request
+            self.runs[name].show(rehearsal, " (a detour, to make room)" if is_detour else "")
             if self.check:
                 with self._failing_alone(name):
                     self._note(name, self.runs[name].predicted_result(rehearsal))
@@ -158,7 +163,7 @@ class _ManyRun:
                 ended = [turn for turn, _runner, _error in group.poll()]
                 for turn in ended:
                     del left[turn]
-                if ended and left:
+                if ended:
                     self._show_progress(turns, left, ends[-1] - ends[len(turns) - len(left) - 1])
         finally:
             for runner in group.items.values():
@@ -167,9 +172,8 @@ class _ManyRun:
     def _show_progress(self, turns: Mapping[Turn, Rehearsal], left: Mapping[Turn, Rehearsal], seconds: float) -> None:
         guests = {turn.vmid for turn in turns}
         done = guests - {turn.vmid for turn in (*left, *self.unfinished)}
-        self.report.say(
-            f"  {len(done)} of {format_count(len(guests), 'guest')} done, about {format_duration(seconds)} left"
-        )
+        rest = f", about {format_duration(seconds)} left" if left else ""
+        self.report.say(f"  {len(done)} of {format_count(len(guests), 'guest')} done{rest}")
 
     def _steps_of(self, turn: Turn, rehearsal: Rehearsal) -> Steps:
         name = rehearsal.request.guest
@@ -211,6 +215,15 @@ class _ManyRun:
         changed = changed or run.changed or row.get("changed", False)
         found = {"failed": True, "changed": changed, "msg": error.message, "findings": failure.pop("findings", [])}
         self.rows[name] = {"warnings": run.warnings} | row | found | {"failure": failure}
+
+
+def _describe_guests_in_the_way(item: GuestWithSteps, refused: Sequence[GuestWithSteps]) -> str:
+    """Return a sentence, with a blank before it, about the refused guests that were to leave this one's new node."""
+    source, target = item.way
+    staying = [other.plan.guest.label for other in refused if other.way[0] == target != other.way[1]]
+    if source == target or not staying:
+        return ""
+    return f" The plan was also to take {format_short_list(staying)} off {target}, but that is refused too."
 
 
 def _require_partners_listed(plan: LayoutPlan, listed: Mapping[int, LayoutPlan]) -> None:

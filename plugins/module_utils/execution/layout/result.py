@@ -101,7 +101,7 @@ def many_result(rows: Mapping[str, Result], labels: Mapping[str, str], total: Re
     failed = {name: row for name, row in rows.items() if row.get("failed")}
     if not failed:
         return result
-    head = f"Without their layout: {len(failed)} of {format_count(len(rows), 'guest')}."
+    head = f"The layout was not reached for {len(failed)} of {format_count(len(rows), 'guest')}:"
     causes = each_once({name: [row["msg"]] for name, row in failed.items()}, labels)
     kind = next(iter(failed.values()))["failure"]["kind"]
     return result | {"failed": True, "msg": "\n".join([head, *causes]), "failure": {"kind": kind, "guests": [*failed]}}

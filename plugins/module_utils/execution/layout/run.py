@@ -154,11 +154,11 @@ class LayoutRun:
         self.warnings += warnings_of(list(check_rule_fits_replicas(plan.state)))
         return self._values(plan, plan.state, [], [])
 
-    def show(self, rehearsal: Rehearsal) -> None:
+    def show(self, rehearsal: Rehearsal, remark: str = "") -> None:
         self.report.findings(found.as_dict() for found in rehearsal.findings)
         for judged in rehearsal.steps:
             if judged.changes:
-                self.report.say(f"  {rehearsal.guest.label}  {judged.line}")
+                self.report.say(f"  {rehearsal.guest.label}  {judged.line}{remark}")
 
     def predicted_result(self, rehearsal: Rehearsal) -> Result:
         self.changed |= any(judged.changes for judged in rehearsal.steps)
