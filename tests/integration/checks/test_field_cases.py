@@ -104,12 +104,11 @@ def test_a_failure_of_somebody_else_warns_until_a_move_has_worked():
 
 def test_only_a_recent_failure_costs_a_request():
     lab = cases.damaged_root_key()
-    healthy = succeeds(lab, "migrate", check=True, **MOVE)["sent"]
     fails(lab, "migrate", **MOVE)
     lab.advance(20)
-    assert succeeds(lab, "migrate", check=True, **MOVE)["sent"] == healthy + 1
+    recent = succeeds(lab, "migrate", check=True, **MOVE)["sent"]
     lab.advance(3600)
-    assert succeeds(lab, "migrate", check=True, **MOVE)["sent"] == healthy
+    assert succeeds(lab, "migrate", check=True, **MOVE)["sent"] == recent - 1
 
 
 def test_a_drain_names_the_damaged_key_too():

@@ -9,6 +9,7 @@ import pytest
 from tests.helpers.drift_case import EVERYTHING
 from tests.integration.chaos import drift_world as world
 from tests.integration.chaos.judge import running
+from tests.integration.checks import old_cloudinit
 from tests.integration.drift.apply_case import CONTAINER, COPIED, NEW_ID, VM, ZFS, applied, cluster
 from tests.integration.guards.proof import Proof
 from tests.integration.own_folder import _own_folder
@@ -18,6 +19,7 @@ __all__ = ["_own_folder"]
 FAST = {"fast": ZFS | {"pool": "nvme/vm"}}
 EMPTIED = {"zfs_storage_standard": {"tank": {"state": "absent", "move_to": "fast"}}}
 ON_PVE2 = {"pve_placement": [{"guests": [100], "nodes": ["pve2"]}]}
+ON_PVE1 = {"pve_placement": [{"guests": [100], "nodes": ["pve1"]}]}
 BUSY = VM | {"memory": "4G", "memory_used": "2G", "dirty_rate": "100G", "working_set": "500M"}
 
 
@@ -79,7 +81,18 @@ def the_replica_of_a_guest_that_is_newer_than_the_file_is_removed(proof):
     return not has_volume(lab, "pve2")
 
 
+def a_large_volume_with_the_name_of_a_cloud_init_drive_is_deleted(proof):
+    proof.answers("execution.snapshot.old_cloudinit.is_disposable", True)
+    proof.answers("execution.move.old_cloudinit.is_disposable", True)
+    lab = old_cloudinit.after_failover()
+    old = lab.cluster.storages.find(old_cloudinit.VOLUME, "pve1")
+    old.size = 2**30
+    applied(lab, ON_PVE1)
+    return lab.cluster.storages.find(old_cloudinit.VOLUME, "pve1") is not old
+
+
 WITHOUT_PROOF = {
+    "delete-old-cloudinit": a_large_volume_with_the_name_of_a_cloud_init_drive_is_deleted,
     "migrate": a_container_is_moved_to_where_it_cannot_start,
     "cancel": a_move_within_its_limit_is_cancelled,
     "shut-down-for-disk": a_container_is_shut_down_for_a_change_that_is_refused,
@@ -133,6 +146,15 @@ def test_a_move_is_only_cancelled_for_a_limit_that_was_set(limit, node):
     assert world.node_of(lab, 100) == node
 
 
+def test_an_old_cloud_init_volume_only_goes_with_the_consent_to_its_migration():
+    lab = old_cloudinit.after_failover()
+    old = lab.cluster.storages.find(old_cloudinit.VOLUME, "pve1")
+    applied(lab, ON_PVE1, [word for word in EVERYTHING if word != "moves"])
+    assert lab.cluster.storages.find(old_cloudinit.VOLUME, "pve1") is old
+    applied(lab, ON_PVE1)
+    assert world.node_of(lab, 100) == "pve1"
+
+
 def test_each_step_of_apply_has_both():
     of_apply = {name for name, step in STEPS.items() if "apply" in step.by.split()}
-    assert of_apply == WITHOUT_PROOF.keys() == {"cancel", *(row[0] for row in NEEDS_CONSENT)}
+    assert of_apply == WITHOUT_PROOF.keys() == {"cancel", "delete-old-cloudinit", *(row[0] for row in NEEDS_CONSENT)}

@@ -169,6 +169,7 @@ LARGE = {"disks": {"scsi0": {"storage": "tank", "size": "120G", "used": "97G"}}}
 BESIDE = {"guests": CLUSTER["guests"] | {101: {"node": "pve2", "disk": "nas:1G"}}}
 ON_TWO_NODES = {"guest": None, "layouts": {"101": {}, "102": {}}, "storage": "fast"}
 SPREAD = {"guests": CLUSTER["guests"] | {101: {"node": "pve2", "disk": "tank:20G"}}}
+WITH_HA = {"guests": CLUSTER["guests"] | {101: {"disk": "nas:1G", "ha": True}}}
 FAILED_HOST = {"failed": True, "failure": {"kind": "node_unreachable"}, "msg": "no route to host"}
 OWN_RULE = {"id": "no-web", "message": "{name} exists", "expression": "guests[?name=='web']"}
 
@@ -200,7 +201,14 @@ TABLE = {
         "max_down": Row({"dns": 0}, node_of(200), "pve2", "pve1", {"guest": "200"}, ends=(OK, "blocked")),
         "max_pause": Row("500ms", node_of(100), "pve2", "pve1", guest=BUSY, ends=(OK, "task_failed")),
         "bwlimit": Row("5M", takes_minutes, False, True),
-        "link_mbit": Row(10, lambda run: bool(run.result["warnings"]), False, True, check=True),
+        "link_mbit": Row(
+            500,
+            sent("bwlimit"),
+            None,
+            "41984",
+            cluster=WITH_HA,
+            guest={"disks": {"scsi0": {"storage": "tank", "size": "10G", "used": "10G"}}},
+        ),
         "target_storage": Row("fast", storages, "tank nas", "fast nas"),
         "with_conntrack_state": Row(True, sent("with-conntrack-state"), None, "1"),
         "trim": "integration/checks/test_thin_pools.py::test_each_command_trims_on_request_or_says_the_cost",

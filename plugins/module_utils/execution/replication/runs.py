@@ -89,14 +89,14 @@ def run_jobs(
     report: Report,
     asked: Mapping[str, AwaitedRun] | None = None,
     *,
-    after_some: Callable[[], None] = lambda: None,
+    after_some: Callable[[set[str]], None] = lambda _waiting: None,
 ) -> dict[str, Replica]:
     """Run the jobs of many guests side by side, and return the verdict on each replica afterwards, by job ID.
 
     The wait for a job ends when it has run, when one of its nodes is offline, or at the time limit.
 
     :param asked: the runs that have been requested already, by job ID.
-    :param after_some: is called when the wait for some jobs has ended, and goes on for others.
+    :param after_some: gets the IDs of the jobs that are still awaited, whenever the wait for others has ended.
     """
     runs = dict(asked or {})
     waiting = set(ids)
@@ -114,7 +114,7 @@ def run_jobs(
             if job.target in online and not job.disabled and run.advance(session, job) is RunOutcome.WAITING:
                 waiting.add(job.id)
         if 0 < len(waiting) < len(jobs):
-            after_some()
+            after_some(waiting)
         return not waiting
 
     def wait_until(deadline: float | None) -> bool:
