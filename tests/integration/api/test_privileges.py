@@ -41,6 +41,7 @@ def run(case: Case, rights: list[Grant], folder: Path, check: bool = False) -> O
 
 @pytest.mark.parametrize("id", IDS)
 @pytest.mark.plain_cluster("disks")
+@pytest.mark.many_cases
 def test_a_module_needs_what_the_table_says(id: str, tmp_path: Path) -> None:
     case = next((case for case in cases(tmp_path) if case.id == id), None)
     assert case is not None, f"no case for {id}: add one to privilege_cases.py"
@@ -94,6 +95,7 @@ def snapshots(folder: Path) -> Iterator[tuple[Need | None, ClusterState]]:
         yield need, deserialize_snapshot(call(lab, "cluster_info", {"subset": ["all", "history"]}, auth).result)
 
 
+@pytest.mark.many_cases
 def test_a_judgement_names_what_it_could_not_see(tmp_path: Path) -> None:
     for need, state in snapshots(tmp_path):
         blind = [item for item in check_cluster(state).findings if item.id == "not-judged"]
@@ -102,6 +104,7 @@ def test_a_judgement_names_what_it_could_not_see(tmp_path: Path) -> None:
         assert need is None or (need.privilege, True) in named
 
 
+@pytest.mark.many_cases
 def test_there_is_no_plan_of_what_could_not_be_seen(tmp_path: Path) -> None:
     needs = next(use for use in USES if use.id == "upgrade_plan").needs
     assert {(need.privilege, need.path) for need in needs} == {

@@ -222,6 +222,7 @@ def test_an_unsure_refusal_names_what_to_accept(make: Any, module: str, accept: 
 
 
 @pytest.mark.parametrize(("make", "accept"), [(crowded, "no-memory"), (thin_disk, "no-storage")])
+@pytest.mark.many_cases
 def test_guests_that_use_less_than_their_promise_leave_and_return(make: Any, accept: str) -> None:
     lab = make()
     assert succeeds(lab, "drain", node="pve1", accept=[accept])["empty"]

@@ -50,6 +50,7 @@ def assert_refused(site, said, *words):
         (DRAIN | {"delegate_to": "localhost"}, {"hosts": "pve_nodes"}),
     ],
 )
+@pytest.mark.many_cases
 def test_a_play_in_which_a_hook_would_get_another_nodes_variables_is_refused(site, role, keywords):
     site.write("hook.yml", [{"debug": {}}])
     way_out = "serial: 1" if keywords["hosts"] == "pve_nodes" else "--limit"

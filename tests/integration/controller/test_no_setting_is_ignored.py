@@ -109,6 +109,7 @@ def test_what_would_be_ignored_is_refused(site, what, words, more, advice):
         (EVACUATE, "", {"groups": {"all": EXCLUDE, "pve_nodes": {"drain_node_name": "a", "exclude": "*.tmp"}}}),
     ],
 )
+@pytest.mark.many_cases
 def test_the_right_name_counts_and_the_users_own_variables_pass(site, what, words, more):
     site.write("limits.yml", {"exclude": ["web"]})
     site.write("hook.yml", [{"debug": {"msg": "{{ bwlimit }}"}, "when": "not dry_run"}])

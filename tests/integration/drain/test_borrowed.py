@@ -64,6 +64,7 @@ def test_the_balancer_reboots_no_vm_on_the_way_back(state):
     assert [item for item in tasks(lab, "qmshutdown", "qmstop") if item.id == "110"] == []
 
 
+@pytest.mark.many_cases
 def test_a_killed_return_is_finished_with_its_balancer():
     lab = pair_and_slow_starts()
     with mock.patch.object(restore.DrainRun, "run", side_effect=Killed), pytest.raises(Killed):
@@ -85,6 +86,7 @@ def test_a_plan_only_advises_turning_off_a_balancer_that_the_drain_leaves_on():
     assert advice_on_the_balancer(role(lab, "drained", maintenance=False, check=True, **AUTO)).startswith("turn off")
 
 
+@pytest.mark.many_cases
 def test_a_drain_names_its_failback_and_a_failure_also_the_balancer():
     lab = start({100: {}, 101: {"ha": False, "disk": "tank:200G"}}, datacenter=BALANCED)
     failed = role(lab, "drained", timeout="40s", **AUTO)
@@ -94,6 +96,7 @@ def test_a_drain_names_its_failback_and_a_failure_also_the_balancer():
 
 
 @pytest.mark.parametrize("release", [8.4, 9.3])
+@pytest.mark.many_cases
 def test_node_maintenance_brings_the_guests_home(release):
     group = {"ha": {"master": "pve3", "groups": {"home": {"nodes": "pve1"}}}} if release < 9 else {}
     guest = {"ha": {"group": "home"}} if group else {}
@@ -110,6 +113,7 @@ def test_node_maintenance_brings_the_guests_home(release):
 
 
 @pytest.mark.parametrize("limit", [{"max_down": {"dns": 1}}, {"proof": "true"}], ids=str)
+@pytest.mark.many_cases
 def test_node_maintenance_leaves_guests_with_a_budget_or_a_proof_to_the_return(limit):
     guest = {"type": "ct", "tags": ["dns"]} if "max_down" in limit else {"agent": True}
     lab = drained(dict.fromkeys((200, 201), guest), options=limit)
@@ -166,6 +170,7 @@ def test_node_maintenance_with_a_weaker_token_ends_the_mode_and_names_the_failba
     assert not is_in_maintenance(lab)
 
 
+@pytest.mark.many_cases
 def test_node_maintenance_leaves_what_protects_the_data_of_a_recovery():
     guests = {100: {"disk": "tank:1G", "replicate": ["pve2", "pve3"]}}
     lab = drained(guests, {"home": prefers("vm:100", "pve1:3,pve2:2")})
@@ -189,6 +194,7 @@ def test_node_maintenance_sends_no_guest_home_by_way_of_another_node():
     assert places(lab) == {200: "pve1"} and len(tasks(lab, "vzmigrate")) == 3
 
 
+@pytest.mark.many_cases
 def test_node_maintenance_leaves_no_choice_of_nodes_to_ha():
     guests = {100: {"disk": "tank:1G", "replicate": ["pve3"]}}
     lab = drained(guests, {"home": prefers("vm:100", "pve1,pve2")})
@@ -259,6 +265,7 @@ def test_failback_gets_its_turn_before_the_balancer_is_resumed(seconds, booted_s
 
 
 @pytest.mark.parametrize("by_module", [True, False])
+@pytest.mark.many_cases
 def test_the_balancer_stays_paused_with_a_failback_that_is_not_given_back(by_module):
     lab = drained_pair()
     result = end_mode(lab, features=WITHOUT_HA) if by_module else role(lab, "abandoned", exclude=["210"])

@@ -134,6 +134,7 @@ def test_without_limits_everything_goes_at_once(lab: Lab, journal: Path) -> None
 
 
 @pytest.mark.plain_cluster("limits")
+@pytest.mark.many_cases
 def test_the_ha_manager_is_waited_for_once(journal: Path) -> None:
     guests = {
         vmid: {"node": "pve1", "name": f"ha{vmid}", "memory": "4G", "disk": "ceph:8G", "ha": True}
@@ -190,6 +191,7 @@ def test_a_guest_that_fails_everywhere_does_not_stop_the_others(journal: Path) -
     assert 104 in running(lab)
 
 
+@pytest.mark.many_cases
 def test_a_failed_task_says_that_something_was_changed(journal: Path) -> None:
     lab = start(faults=[{"task": "qmigrate", "vmid": 104, "effect": {"fail": "no luck"}}])
     options = {"node": "pve1", "journal": str(journal)}
@@ -240,6 +242,7 @@ def test_a_pinned_guest_is_shut_down_last_and_started_again(journal: Path) -> No
     assert drain(lab, journal, restore=True)["changed"] is False
 
 
+@pytest.mark.many_cases
 def test_a_guest_that_was_shut_down_stays_and_is_started_where_it_is(journal: Path) -> None:
     lab = with_gpu()
     drain(lab, journal, pinned="stop")
@@ -253,6 +256,7 @@ def test_a_guest_that_was_shut_down_stays_and_is_started_where_it_is(journal: Pa
     assert 120 in running(lab)
 
 
+@pytest.mark.many_cases
 def test_guests_return_although_one_did_not_start_at_first(journal: Path) -> None:
     lab = start(guests={**CLUSTER["guests"], 120: GPU, 121: GPU | {"hostpci0": "0000:42:00.0"}})
     drain(lab, journal, pinned="stop")
@@ -263,6 +267,7 @@ def test_guests_return_although_one_did_not_start_at_first(journal: Path) -> Non
     assert {where(lab)[vmid] for vmid in MOVED} == {"pve1"}
 
 
+@pytest.mark.many_cases
 def test_a_pinned_guest_is_left_running(journal: Path) -> None:
     lab = with_gpu()
     result = drain(lab, journal, pinned="skip")
@@ -313,6 +318,7 @@ def killed_in_a_move(lab: Lab) -> Callable[[int], None]:
     return kill
 
 
+@pytest.mark.many_cases
 def test_runs_that_are_out_of_time_do_the_same_as_a_long_one(journal: Path, tmp_path: Path) -> None:
     alone, lab = start(), start()
     drain(alone, tmp_path / "alone.jsonl")
@@ -344,6 +350,7 @@ def test_after_a_crash_the_same_plan_is_gone_on_with(lab: Lab, journal: Path) ->
     assert sorted(row["id"] for row in moves(lab)) == sorted(str(vmid) for vmid in MOVED)
 
 
+@pytest.mark.many_cases
 def test_other_options_are_refused_until_the_work_is_finished(lab: Lab, journal: Path) -> None:
     with pytest.raises(Killed):
         drain(lab, journal, session(lab, after=killed_in_a_move(lab)), to=["pve3", "pve2"])
@@ -410,6 +417,7 @@ def test_what_a_dead_run_has_left_is_waited_for_without_its_journal(lab: Lab, jo
     assert sorted(row["id"] for row in moves(lab)) == sorted(str(vmid) for vmid in MOVED)
 
 
+@pytest.mark.many_cases
 def test_guests_return_where_they_were(lab: Lab, journal: Path) -> None:
     before = where(lab)
     drain(lab, journal)
@@ -423,6 +431,7 @@ def test_guests_return_where_they_were(lab: Lab, journal: Path) -> None:
     assert drain(lab, journal, back=True)["changed"] is False, "they were moved on purpose since"
 
 
+@pytest.mark.many_cases
 def test_a_guest_that_cannot_return_stays_where_it_is(lab: Lab, journal: Path) -> None:
     drain(lab, journal)
     away = where(lab)[104]
@@ -442,6 +451,7 @@ def test_guests_cannot_return_to_an_unknown_node(lab: Lab, journal: Path) -> Non
             drain(lab, journal, node="pv1", **{way: True})
 
 
+@pytest.mark.many_cases
 def test_problems_of_the_plan_keep_guests_from_returning(journal: Path) -> None:
     lab = with_gpu()
     drain(lab, journal, pinned="stop")

@@ -109,6 +109,7 @@ def test_a_drain_names_the_partner_that_has_stayed_and_the_command_that_helps():
     assert succeeds(lab, "drain", node="pve1", **TOKEN)["empty"]
 
 
+@pytest.mark.many_cases
 def test_an_upgrade_ends_twice_and_is_then_finished():
     lab = three_partners()
     with connected(lab):

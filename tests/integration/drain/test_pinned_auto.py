@@ -76,6 +76,7 @@ def test_without_the_consent_nothing_is_done():
     assert hardware(lab) == before
 
 
+@pytest.mark.many_cases
 def test_vms_under_ha_take_the_same_ways_with_the_feature_that_the_refusal_names():
     lab = start({101: WITH_DISC | {"ha": True}, 103: OTHER_VENDOR | {"ha": True}})
     before = hardware(lab)
@@ -89,6 +90,7 @@ def test_vms_under_ha_take_the_same_ways_with_the_feature_that_the_refusal_names
     assert hardware(lab) == before
 
 
+@pytest.mark.many_cases
 def test_partners_under_ha_lose_their_discs_and_get_them_back():
     rules = {"pair": {"type": "resource-affinity", "resources": "vm:101,vm:102", "affinity": "positive"}}
     lab = start({101: {"disk": "nas:1G", "ha": True}, 102: WITH_DISC | {"ha": True}}, ha={"rules": rules})
@@ -110,6 +112,7 @@ def test_a_disc_that_may_be_needed_stays_in(use):
     assert hardware(lab)[101] == ("pve1", False, DISC, "nas")
 
 
+@pytest.mark.many_cases
 def test_the_vm_is_asked_again_just_before_its_disc_comes_out(tmp_path):
     lab = start({101: WITH_DISC | {"shutdown": "4s"}})
     plan = drain(lab, tmp_path / "j", pinned="auto", check=True)["plan"]
@@ -143,6 +146,7 @@ def test_another_pool_is_only_used_if_the_user_names_it(other):
 
 
 @pytest.mark.parametrize("given", ["tank:zfs2", "local-lvm"])
+@pytest.mark.many_cases
 def test_a_return_reverses_the_map_that_the_user_gave(given):
     lab = start({102: ON_POOL, 200: ON_POOL | {"type": "ct"}} if ":" in given else {102: ON_POOL})
     before = hardware(lab)
@@ -161,6 +165,7 @@ def test_disks_that_a_map_has_merged_are_named():
 
 
 @pytest.mark.parametrize("state", ["restored", "abandoned"])
+@pytest.mark.many_cases
 def test_what_is_different_about_guests_that_stay_away_is_named(state):
     lab = start({101: WITH_DISC, 102: ON_POOL})
     succeeds(lab, "drain", **AUTO)
@@ -196,6 +201,7 @@ def test_guests_that_are_off_do_not_block_a_drain():
 
 
 @pytest.mark.parametrize("ha", [False, True])
+@pytest.mark.many_cases
 def test_guests_stop_and_start_in_their_order(ha):
     media = WITH_DONGLE | {"startup": "order=2", "shutdown": "40s", "ha": ha}
     lab = start({101: media, 102: WITH_DONGLE | {"shutdown": "9s"}, 150: WITH_DONGLE | {"startup": "order=1,up=120"}})

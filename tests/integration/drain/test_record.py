@@ -196,6 +196,7 @@ def test_an_excluded_guest_stays_and_the_result_says_so(lab, journal):
 
 
 @pytest.mark.parametrize(("limit", "ha"), [(1, False), (2, False), (1, True)])
+@pytest.mark.many_cases
 def test_containers_restart_within_their_budget(journal, limit, ha):
     lab = start(guests=dict.fromkeys(range(200, 205), DNS | ({"ha": True} if ha else {})))
     down = watch_down(lab)

@@ -76,6 +76,7 @@ def test_the_placement_rule_of_the_same_meaning_yields_too(lab):
 
 
 @pytest.mark.parametrize("more", [{}, {"homing": "each"}, {"before_drain": lambda _node, _guests: None}])
+@pytest.mark.many_cases
 def test_an_upgrade_has_the_rule_in_force_between_its_rounds(lab, more):
     canary = job(lab, relax_ha_rules=True, max_nodes=1, **more).succeed()
     assert "100 etcd1 will share" in canary.text

@@ -81,6 +81,7 @@ def test_a_drain_that_borrows_failback_does_without_the_mode(options):
     assert places(lab)[100] != "pve1" and not is_in_maintenance(lab)
 
 
+@pytest.mark.many_cases
 def test_the_balancer_brings_no_container_back_during_a_long_copy():
     guests = {101: {"ha": False, "disk": "tank:200G"}} | dict.fromkeys(range(200, 204), CONTAINER | {"memory": "8G"})
     lab = drained(guests, options={"features": ["everyday", "ha"], "shells": False}, datacenter=BALANCED)
@@ -305,6 +306,7 @@ def test_a_mode_without_a_record_only_ends_on_request(release):
     assert_as_before(lab)
 
 
+@pytest.mark.many_cases
 def test_a_guest_that_two_drains_have_migrated_gets_its_failback_at_home():
     lab = drained({100: ONE_REPLICA | {"replicate": ["pve2", "pve3"]}}, nodes=["pve1", "pve2", "pve3", "pve4"])
     second = places(lab)[100]
@@ -365,6 +367,7 @@ def test_a_guest_that_ha_brings_back_must_pass_its_health_check():
     ("ends_by_hand", "said"),
     [(False, "vm:101 did not come back to pve1: they are stopped"), (True, "is on pve3, not on pve1")],
 )
+@pytest.mark.many_cases
 def test_a_guest_that_was_stopped_while_ha_had_it_away_is_named(ends_by_hand, said):
     lab = left_to_ha({100: {}, 101: {}})
     sh(lab, "pve3", "ha-manager set vm:101 --state stopped")
@@ -390,6 +393,7 @@ def test_a_guest_that_ha_has_recovered_from_the_drained_node_is_named(fails, sta
     assert named == ([f"101 rests is on {lab.cluster.guest(101).node}"] if fails else [])
 
 
+@pytest.mark.many_cases
 def test_a_finished_return_does_not_fail_because_it_cannot_name_who_stays_away():
     lab = left_to_ha({100: {}, 101: {"ha": {"state": "stopped"}, "running": False}})
     assert role(lab, "returned", check=True)["warnings"] == []

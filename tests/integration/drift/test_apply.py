@@ -61,6 +61,7 @@ def test_the_check_counts_the_space_of_all_guests_on_a_storage_that_is_yet_to_be
     assert "needed for 101 vm101 and the guests before it" in result["steps"][2]["why"]
 
 
+@pytest.mark.many_cases
 def test_an_omitted_mountpoint_stays_and_goes_to_the_new_id():
     lab = cluster({200: CONTAINER}, {"tank": ZFS | {"mountpoint": "/mnt/tank"}})
     wanted = exported(lab)
@@ -144,6 +145,7 @@ def test_a_node_that_leaves_a_storage_loses_its_replicas_first():
     assert [lab.cluster.storages.find("tank:vm-100-disk-0", node) is None for node in ("pve2", "pve3")] == [True, False]
 
 
+@pytest.mark.many_cases
 def test_removing_many_replicas_needs_the_id_of_the_plan():
     lab = cluster(dict.fromkeys(range(100, 108), COPIED))
     wanted = exported(lab)
@@ -203,6 +205,7 @@ def test_a_plan_that_has_changed_since_its_review_is_not_begun():
     assert (wrote, f"not {plan}" in result["msg"]) == (False, True)
 
 
+@pytest.mark.many_cases
 def test_the_run_asks_before_it_destroys_and_looks_again_after_the_answer():
     lab = cluster({100: VM | {"running": False}})
 
@@ -240,6 +243,7 @@ def test_steps_say_what_they_do():
 # ---------------------------------------------------------------- a new ID
 
 
+@pytest.mark.many_cases
 def test_disks_get_the_new_id_of_their_dataset_and_none_is_copied():
     guests = {100: COPIED, 101: VM | {"disk": "old:1G", "snapshots": ["before"]}}
     lab = cluster(guests, {"tank": ZFS | {"blocksize": "16k"}, "old": ZFS})
@@ -274,6 +278,7 @@ def test_what_would_stop_a_change_of_id_halfway_stops_it_at_the_start(guest, mor
     assert (wrote, said in result["msg"]) == (False, True), result["msg"]
 
 
+@pytest.mark.many_cases
 def test_the_documented_token_changes_an_id_and_an_older_one_begins_nothing():
     job = {"schedule": "21:00", "storage": "local", "all": True, "fleecing": "enabled=1,storage=tank"}
     guests = {
@@ -291,6 +296,7 @@ def test_the_documented_token_changes_an_id_and_an_older_one_begins_nothing():
     assert lab.get("/nodes/pve1/qemu/100/config")["vmstatestorage"] == "vmdata"
 
 
+@pytest.mark.many_cases
 def test_a_guest_whose_snapshots_cannot_follow_keeps_its_old_id_and_its_jobs():
     lab = cluster({100: COPIED | {"snapshots": ["before"]}})
     before = lab.get("/nodes/pve1/qemu/100/config")

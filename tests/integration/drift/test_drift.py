@@ -256,6 +256,7 @@ def test_disks_are_copied_to_another_dataset_and_the_old_replicas_go():
     assert lab.cluster.storages.find("fast:vm-100-disk-0", "pve3") is not None
 
 
+@pytest.mark.many_cases
 def test_a_change_of_id_that_is_killed_after_any_write_is_finished():
     for last in itertools.count(1):
         lab = cluster(guests={100: CLUSTER["guests"][100]})

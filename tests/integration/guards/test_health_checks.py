@@ -95,6 +95,7 @@ def test_so_does_a_return(rules, mode, way_out):
 
 @pytest.mark.parametrize("rules", [None, PAIR], ids=["request", "partner"])
 @pytest.mark.parametrize("homes_later", [False, True])
+@pytest.mark.many_cases
 def test_so_does_the_homing_of_an_upgrade(rules, homes_later):
     with cluster(rules) as (lab, sick), connected(lab):
 
@@ -130,6 +131,7 @@ def test_a_check_that_fails_for_all_guests_refuses_the_run(command, check):
 
 
 @pytest.mark.parametrize("command", ["migrate", "drain", "upgrade"])
+@pytest.mark.many_cases
 def test_one_sick_guest_is_excused(command):
     with cluster(PAIR) as (lab, sick):
         sick.update(("db", node) for node in NODES)

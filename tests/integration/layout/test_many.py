@@ -143,6 +143,7 @@ FOUR = {100 + number: VM | {"node": f"pve{number + 1}", "ha": True} for number i
 TO_ZFS = {"layouts": {str(100 + number): {"replicas": [f"pve{(number + 1) % 4 + 1}"]} for number in range(4)}}
 
 
+@pytest.mark.many_cases
 def test_guests_of_different_nodes_overlap_and_the_plan_knows_their_data():
     lab = cluster(FOUR, nodes=4)
     plan = succeeds(lab, "guest_layout", **TO_ZFS, storage="tank", check=True)
@@ -153,6 +154,7 @@ def test_guests_of_different_nodes_overlap_and_the_plan_knows_their_data():
 
 
 @pytest.mark.parametrize("writes", range(1, 16, 2))
+@pytest.mark.many_cases
 def test_after_a_kill_the_same_task_finishes_all(writes):
     lab = cluster(FOUR, nodes=4)
     request, left = lab.request, [writes]

@@ -156,6 +156,7 @@ def test_a_slow_copy_ends_well(storage):
 
 @pytest.mark.parametrize("command", ["drain", "upgrade"])
 @pytest.mark.parametrize("has_partner", [False, True])
+@pytest.mark.many_cases
 def test_a_request_that_ha_keeps_and_never_acts_on_ends_the_run(command, has_partner):
     guests = {100: VM, 101: VM | {"name": "db"}}
     ha = {"master": "pve3", "rules": {"pair": together("vm:100,vm:101")} if has_partner else {}}

@@ -82,6 +82,7 @@ def test_check_mode_names_the_limit_instead_of_an_assumed_rate():
     assert "at 50 MiB/s (bwlimit in the datacenter options)" in text and "assumed" not in text
 
 
+@pytest.mark.many_cases
 def test_a_slow_boot_names_its_option():
     lab = containers(node_defaults={"release": 9.1, "upgrade": 9.2, "boot": "25m"})
     with connected(lab):
@@ -144,6 +145,7 @@ def test_a_token_that_only_sees_its_own_tasks_is_warned_of_another_cluster():
 
 
 @pytest.mark.parametrize("asks_first", [False, True])
+@pytest.mark.many_cases
 def test_a_container_that_was_off_when_its_source_died_is_started_by_the_return(asks_first):
     lab = containers(datacenter={"bwlimit": {"migration": 50_000}})
     node, access = lab.cluster.nodes["pve1"], {**ACCESS, "api_host": ["pve2", "pve3"], "node": "pve1"}

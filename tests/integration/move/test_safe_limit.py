@@ -83,6 +83,7 @@ def test_another_target_gets_its_own_limit(size, first_mib):
     ],
     ids=["many small", "one at a time", "mixed", "one connection cannot fill the link", "unequal"],
 )
+@pytest.mark.many_cases
 def test_the_limit_is_cheap_and_foreseen_and_leaves_room(module, gbits, guests):
     cell = measure_cell(module, gbits, guests)
     assert cell.is_right and not cell.full_s, cell
@@ -137,6 +138,7 @@ def test_no_limit_wraps(own, cluster):
 @pytest.mark.parametrize(
     ("module", "options"), [MIGRATE, ("migrate", {"guest": ["100", "101"], "target": "pve2"}), ("apply", APART)]
 )
+@pytest.mark.many_cases
 def test_an_unset_timeout_gives_our_limit_its_time(module, options):
     lab = in_large_steps(one_link_lab(SLOW, disks(350, 1)))
     with scratch():

@@ -120,6 +120,7 @@ def test_an_upgrade_waits_whenever_the_task_begins(start, before):
     assert [task.exitstatus for task in tasks] == ["OK"]
 
 
+@pytest.mark.many_cases
 def test_no_guest_leaves_while_the_upgrade_waits_and_the_loss_can_be_accepted():
     lab = cluster()
     task = copy_disk(lab)
@@ -144,6 +145,7 @@ def lose_with_the_update(monkeypatch, name):
 
 @pytest.mark.parametrize("reboot", ["always", "never"])
 @pytest.mark.parametrize("part", ["storages:tank", "services:pvescheduler"])
+@pytest.mark.many_cases
 def test_a_part_that_is_no_longer_listed_is_lost(monkeypatch, part, reboot):
     lab = cluster()
     hook = lose_with_the_update(monkeypatch, part.partition(":")[2])
@@ -152,6 +154,7 @@ def test_a_part_that_is_no_longer_listed_is_lost(monkeypatch, part, reboot):
 
 
 @pytest.mark.parametrize("change", [None, {"disable": 1}, {"nodes": "pve2,pve3"}])
+@pytest.mark.many_cases
 def test_a_storage_that_an_administrator_takes_away_is_no_loss(change):
     lab = cluster()
 

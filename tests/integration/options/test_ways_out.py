@@ -21,6 +21,7 @@ ROWS = {
 
 
 @pytest.mark.parametrize("way", ROWS.values(), ids=ROWS)
+@pytest.mark.many_cases
 def test_a_way_out_works(way):
     lab = start(way)
     # Each service of a guest answers.

@@ -195,6 +195,7 @@ def test_the_plan_counts_that_an_ha_managed_stayer_shuts_down_last():
     assert plain.downtime - managed.downtime == 20
 
 
+@pytest.mark.many_cases
 def test_a_busy_disk_gets_its_time_while_another_disk_of_the_vm_takes_the_link():
     busy = {"storage": "local-lvm", "size": "4G", "write_rate": "70M"}
     lab = start({100: {"scsi0": "local-lvm:40G", "scsi1": busy}}, {"link_speed": "1Gbit"})
@@ -281,6 +282,7 @@ def test_a_slow_guest_reboots_with_its_node_once_instead_of_restarting_twice():
     assert (job.error, len(tasks(lab, "qmshutdown", 100)) - before) == ("", 1)
 
 
+@pytest.mark.many_cases
 def test_the_report_counts_boots_and_says_which_it_has_not_seen():
     lab = start({100: SLOW | {"name": "seen"}, 101: OTHER_VENDOR | {"name": "unseen"}})
     with scratch():
@@ -303,6 +305,7 @@ def test_the_plan_shows_a_lopsided_end_and_the_option_that_avoids_it(homing, adv
 
 @pytest.mark.parametrize("kind", full.KINDS)
 @pytest.mark.plain_cluster("versions")
+@pytest.mark.many_cases
 def test_a_full_cluster_is_upgraded_as_planned(kind):
     described = full.draw(kind, 1)
     lab = Lab.from_dict(copy.deepcopy(described))

@@ -55,6 +55,7 @@ def test_a_guest_that_its_owner_has_shut_down_stays_off(way, state, kind, ha):
 @pytest.mark.parametrize("ha", [False, True], ids=["plain", "ha"])
 @pytest.mark.parametrize("kind", ["vm", "ct"])
 @pytest.mark.parametrize("way", WAYS)
+@pytest.mark.many_cases
 def test_a_guest_that_its_owner_is_shutting_down_stays_off(way, kind, ha):
     lab = lab_for(way, kind, ha, shutdown="55s")
     lab.advance(300)

@@ -166,6 +166,7 @@ def test_a_vm_keeps_running_if_the_time_is_up_while_it_boots(command, more):
 
 
 @each_command
+@pytest.mark.many_cases
 def test_a_kill_by_ha_stops_the_run_and_the_vm_runs_again(command):
     vm, name, options = COMMANDS[command]
     lab = start({100: vm | {"shutdown": "never", "ha": True}})
@@ -260,6 +261,7 @@ def test_the_command_for_a_late_guest_starts_it():
         ("drain", {"node": "pve1", "stop_timeout": "2m"}, ["drain", "stop"]),
     ],
 )
+@pytest.mark.many_cases
 def test_a_late_container_that_ha_has_given_up_is_named_with_its_command(name, options, features):
     lab = start({100: CONTAINER | {"ha": True, "shutdown": "500s"}})
     result = task(lab, name, **options, features=features)
@@ -326,6 +328,7 @@ def test_a_silent_agent_only_stops_a_run_that_counts_on_it(budget, moved):
     assert sum(len(tasks(lab, "qmshutdown", vmid)) for vmid in (100, 101)) == moved
 
 
+@pytest.mark.many_cases
 def test_an_iso_is_back_before_the_vm_boots_at_home():
     lab = start({100: OTHER_VENDOR | WITH_DISC})
     succeeds(lab, "drain", **AUTO)
@@ -339,6 +342,7 @@ def test_an_iso_is_back_before_the_vm_boots_at_home():
 
 
 @pytest.mark.parametrize("guest", [OTHER_VENDOR, CONTAINER, WITH_SNAPSHOT], ids=["vm", "ct", "other-storage"])
+@pytest.mark.many_cases
 def test_a_guest_that_does_not_start_goes_back_and_none_follows_it(guest):
     lab = start({100: guest, 101: guest})
     before = hardware(lab)
@@ -358,6 +362,7 @@ def test_a_vm_goes_back_to_its_storage_from_the_one_that_was_named_for_all_disks
     assert hardware(lab) == before
 
 
+@pytest.mark.many_cases
 def test_a_failed_start_under_ha_names_its_cause_and_holds_nobody_up():
     lab = start({100: WITH_DONGLE | {"ha": True}, 101: {"disk": "nas:1G"}})
     succeeds(lab, "drain", **AUTO)
@@ -370,6 +375,7 @@ def test_a_failed_start_under_ha_names_its_cause_and_holds_nobody_up():
     assert works(lab, 100)
 
 
+@pytest.mark.many_cases
 def test_a_failed_shutdown_leaves_no_other_guest_off():
     lab = start({100: WITH_DONGLE | {"shutdown": "never"}, 101: WITH_DONGLE | {"ha": True}, 200: BOUND})
     assert task(lab, "drain", node="pve1", pinned="stop")["failed"]
@@ -443,6 +449,7 @@ def test_the_node_starts_an_ha_managed_container_that_goes_off_late(shutdown):
     assert works(lab, 200)
 
 
+@pytest.mark.many_cases
 def test_giving_up_waits_for_the_step_and_starts_its_guests():
     lab = start({100: WITH_DONGLE | {"shutdown": "900s", "startup": "order=1,down=1200"}, 200: BOUND})
     with pytest.raises(Killed), killed_when_the_node_takes_over():
@@ -452,6 +459,7 @@ def test_giving_up_waits_for_the_step_and_starts_its_guests():
     assert works(lab, 100) and works(lab, 200)
 
 
+@pytest.mark.many_cases
 def test_the_command_for_a_vm_that_ignores_its_button_lets_the_upgrade_go_on():
     lab = start({100: WITH_DONGLE | {"shutdown": "never"}})
     error = upgrade(lab).error

@@ -100,6 +100,7 @@ def test_the_everyday_token_recognizes_a_server_by_its_agent():
 
 
 @pytest.mark.parametrize("module", MOVES_OF_DISKS)
+@pytest.mark.many_cases
 def test_a_server_is_not_shut_down_to_move_its_disks(module):
     def has_moved(lab, **options):
         result = run(lab, module, allow_stop=True, **MOVES_OF_DISKS[module], **options)

@@ -168,6 +168,7 @@ def test_the_guests_of_a_node_that_is_back_do_not_wait_for_another_node():
     assert outages(lab).keys() == {105, 107} and max(outages(lab).values()) < PLAIN_REBOOT_S
 
 
+@pytest.mark.many_cases
 def test_guests_run_while_ceph_delays_the_reboot():
     lab = start({105: WITH_DONGLE}, ceph={"recovery": "20m"})
 
@@ -180,6 +181,7 @@ def test_guests_run_while_ceph_delays_the_reboot():
     assert lab.engine.now - began > 1200 and outages(lab)[105] < PLAIN_REBOOT_S + 200
 
 
+@pytest.mark.many_cases
 def test_an_ha_managed_guest_runs_meanwhile_although_maintenance_mode_stays_on():
     rules = {"home": {"type": "node-affinity", "resources": "vm:110", "nodes": "pve1"}}
     guests = {105: WITH_DONGLE, 106: WITH_DONGLE | {"ha": True}, 110: {"disk": "nas:1G", "ha": True}}

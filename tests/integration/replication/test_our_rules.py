@@ -90,6 +90,7 @@ def test_a_rule_grows_by_a_third_replica_and_stays_if_somebody_narrows_it(first,
 
 
 @WAYS
+@pytest.mark.many_cases
 def test_a_replica_on_a_node_without_the_network_does_not_count(way):
     lab = cluster({100: VM | {"net": "lan"}}, **LAN)
     result = ask(lab, way, THREE)

@@ -168,6 +168,7 @@ def test_drift_is_repaired_and_nothing_else_is_touched() -> None:
     assert not enforce(lab)["changed"]
 
 
+@pytest.mark.many_cases
 def test_after_a_migration_only_what_must_changes() -> None:
     lab = start()
     enforce(lab)

@@ -126,6 +126,7 @@ def replace_guest(lab):
 
 
 @pytest.mark.parametrize("running", [True, False])
+@pytest.mark.many_cases
 def test_a_kept_dataset_whose_guest_has_its_successor(running):
     lab = recovered()
     if not running:
@@ -146,6 +147,7 @@ def test_a_kept_dataset_whose_guest_has_its_successor(running):
     ],
     ids=["deleted", "detached", "replaced"],
 )
+@pytest.mark.many_cases
 def test_nothing_advises_destroying_a_kept_dataset_without_a_successor(event, reason):
     lab = recovered()
     event(lab)
@@ -235,6 +237,7 @@ def test_a_guest_of_a_dead_node_is_restored(kind):
 
 
 @pytest.mark.parametrize("targets", [("pve2",), ("pve2", "pve3")], ids=["failing", "two-jobs"])
+@pytest.mark.many_cases
 def test_the_audit_prints_a_cure_once(targets):
     lab = broken.start(targets=targets)
     broken.add_disk(lab)
@@ -285,6 +288,7 @@ def test_a_folder_that_is_only_flagged_as_shared():
 
 
 @pytest.mark.parametrize("case", ["protection", "permission"])
+@pytest.mark.many_cases
 def test_what_stops_a_new_storage_id(case):
     ann = {"users": {"ann@pve": {}}, "acl": [{"path": "/storage/tank", "who": "ann@pve", "role": "PVEDatastoreUser"}]}
     guest, more = (apply_case.CONTAINER | {"protection": 1}, {}) if case == "protection" else (apply_case.VM, ann)

@@ -32,6 +32,7 @@ SETTLED = {"settled": True}
 # ---------------------------------------------------------------- upgrades
 
 
+@pytest.mark.many_cases
 def test_services_that_run_old_code(start):
     lab = old_code.cluster(start, {"libssl3t64": "3.5.9"}, packages={"needrestart": "3.6"})
     (sentence,) = job(lab).succeed().report["outstanding"]
@@ -40,6 +41,7 @@ def test_services_that_run_old_code(start):
 
 
 @pytest.mark.parametrize("lock", [None, "suspended"], ids=["off", "hibernated"])
+@pytest.mark.many_cases
 def test_all_that_an_abandoned_upgrade_still_holds(start, lock):
     resting = CLUSTER["guests"][101] | ({"lock": lock} if lock else {})
     pinned = VM | {"type": "ct", "mp0": "/mnt/media,mp=/media"}
@@ -174,6 +176,7 @@ def test_one_of_two_nodes_cannot_restart_without_a_qdevice(start):
     job(lab, check=True).succeed()
 
 
+@pytest.mark.many_cases
 def test_one_of_two_nodes_stays_down(start):
     lab = start(nodes={"pve1": {}, "pve2": {}}, guests={100: VM | {"running": False}}, ceph=None)
     refusal = job(lab).run().error
@@ -224,6 +227,7 @@ def test_a_move_from_a_dead_node():
 
 
 @pytest.mark.parametrize("release", ["8.4", "9.2"])
+@pytest.mark.many_cases
 def test_all_that_names_a_retired_node(release):
     only_there = STORAGES["tank"] | {"pool": "own", "nodes": ["pve1"]}
     storages = STORAGES | {"tank": STORAGES["tank"] | {"nodes": ["pve1", "pve2", "pve3"]}, "own": only_there}

@@ -65,6 +65,7 @@ def test_no_migration_runs_a_job_without_volumes(guest, check):
 
 
 @pytest.mark.parametrize(("guest", "options"), [(CONTAINER, {}), (VM, {"pinned": "auto"})], ids=["ct", "vm"])
+@pytest.mark.many_cases
 def test_a_drain_takes_a_guest_with_such_a_job_elsewhere_and_back(guest, options):
     lab = on_ceph(guest)
     succeeds(lab, "drain", node="pve1", **options)

@@ -133,6 +133,7 @@ def test_a_job_that_cannot_break_is_not_paused(options):
     assert paused and not any(paused)
 
 
+@pytest.mark.many_cases
 def test_the_job_keeps_its_replica_current_for_most_of_the_first_copy():
     lab = start(schedule="*/5")
     seen = watch(lab, lambda: (config(lab)["scsi0"].startswith("tank:"), is_paused(lab)))
@@ -166,6 +167,7 @@ def test_without_the_privilege_a_container_takes_a_gap_between_the_runs():
 
 
 @pytest.mark.parametrize("check", [True, False])
+@pytest.mark.many_cases
 def test_without_the_privilege_and_without_a_gap_a_container_stays_up(check):
     lab = start(CONTAINER)
     result = move(lab, allow_stop=True, check=check, **WITHOUT_JOBS)
@@ -200,6 +202,7 @@ def test_status_names_the_job_of_a_killed_task_with_a_command_that_works():
         ("drain_storage", {"storage": "vault"}),
     ],
 )
+@pytest.mark.many_cases
 def test_the_next_task_gives_the_job_back(module, options):
     lab = killed_between_the_disks(VM | {"ha": True}, ha={"settled": True})
     lab.advance(600)
@@ -247,6 +250,7 @@ def test_a_job_that_the_user_disables_after_the_kill_stays_so():
     assert is_paused(lab)
 
 
+@pytest.mark.many_cases
 def test_the_job_stays_paused_while_a_move_outlasts_its_task():
     lab = start()
     result = move(lab, bwlimit="50M", timeout="15m")

@@ -84,6 +84,7 @@ def test_an_unset_timeout_ends_a_replica_that_hangs_and_names_its_real_limit():
 
 
 @pytest.mark.parametrize(("module", "options"), TASKS)
+@pytest.mark.many_cases
 def test_an_awaited_replica_borrows_the_safe_rate(module, options):
     limited, free = start(MANAGED, **ONE_LINK), start(MANAGED, **ONE_LINK)
     of_limited, of_free = Watch(limited), Watch(free)

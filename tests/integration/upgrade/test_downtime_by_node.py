@@ -41,6 +41,7 @@ def were_down_together(lab):
 @pytest.mark.parametrize(
     "variables", [{}, {"pinned": "fail", "homing": "each"}, {"stay": ["201"], "pinned": "stop"}, {"stay": ["200"]}]
 )
+@pytest.mark.many_cases
 def test_an_upgrade_keeps_one_of_a_pair_up(variables):
     lab = start(PAIR, **TWO_NODES)
     before = hardware(lab)

@@ -129,6 +129,7 @@ BY_THE_NEW_KERNEL = {"require_modules"}
 
 
 @pytest.mark.parametrize("name", LATE_CHECKS)
+@pytest.mark.many_cases
 def test_a_late_check_compares_or_has_a_twin(start, name):
     refusal, cluster, arrange, variables = LATE_CHECKS[name]
     lab = start(**cluster)
@@ -161,6 +162,7 @@ def test_the_table_has_every_late_check():
     assert found - BY_THEIR_CHECKS - NOT_LATE - BY_THE_NEW_KERNEL == {name.partition(",")[0] for name in LATE_CHECKS}
 
 
+@pytest.mark.many_cases
 def test_a_storage_that_was_offline_before_is_reported_and_lets_the_upgrade_be_given_up(start):
     lab = start(**NO_BACKUPS)
     before = operator_state(lab)

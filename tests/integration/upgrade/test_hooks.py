@@ -227,6 +227,7 @@ def test_a_later_homing_needs_the_hooks_with_which_the_guests_have_left(start, w
     assert (places(lab)[200], len(cordons.calls)) == ("pve1", 2 if way == "given" else 0)
 
 
+@pytest.mark.many_cases
 def test_hooks_that_run_on_a_node_only_see_its_guests_come_home(start):
     guests = {200: CT, 210: CT | {"node": "pve2"}}
     cordons = Cordons(lab := start(ceph=None, guests=guests, nodes=["pve1", "pve2", "pve3"]))

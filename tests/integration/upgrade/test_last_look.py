@@ -83,6 +83,7 @@ def crash(lab):
 
 
 @pytest.mark.parametrize("homing", ["each", "end"])
+@pytest.mark.many_cases
 def test_a_guest_whose_node_fails_during_the_last_migration_is_named_and_left_off(lab, homing):
     during_last_migration(lab, power_failure)
     for _controller in range(2):
@@ -94,6 +95,7 @@ def test_a_guest_whose_node_fails_during_the_last_migration_is_named_and_left_of
 
 @with_ha
 @pytest.mark.parametrize("way_out", ["migrate", "accept"])
+@pytest.mark.many_cases
 def test_a_guest_that_ha_has_recovered_elsewhere_is_named_and_left_there(lab, way_out):
     during_last_migration(lab, power_failure)
     for _controller in range(2):
@@ -116,6 +118,7 @@ def test_guests_that_their_owners_migrate_do_not_count(lab):
 
 
 @pytest.mark.parametrize("lab", [{}, {"ha": True}], indirect=True, ids=["plain", "ha"])
+@pytest.mark.many_cases
 def test_a_guest_that_its_owner_has_stopped_on_another_node_does_not_count(lab):
     def stop_and_migrate():
         ask(lab, "status/shutdown")
@@ -143,6 +146,7 @@ def test_what_fails_during_a_pause_does_not_count(lab):
     assert Job(lab, **TWO).succeed().result["finished"]
 
 
+@pytest.mark.many_cases
 def test_another_controller_knows_the_guests_of_a_killed_run(lab):
     def die():
         raise Killed
@@ -153,6 +157,7 @@ def test_another_controller_knows_the_guests_of_a_killed_run(lab):
     assert "101 web (stopped on pve2) ran before" in Job(lab, take_over=True, **TWO).run().error
 
 
+@pytest.mark.many_cases
 def test_a_run_that_only_brings_guests_home_looks_too(lab):
     Job(lab, **TWO).succeed()
     during_last_migration(lab, power_failure)

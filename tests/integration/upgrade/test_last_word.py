@@ -37,6 +37,7 @@ def once(wanted, deed):
     return lambda step, _node: step == wanted and waiting and waiting.pop()()
 
 
+@pytest.mark.many_cases
 def test_a_partner_that_inherits_the_preference_is_held_too():
     lab = start({100: {}, 101: {}, 102: DONGLE}, {"rules": PARTNERS})
     assert upgrade(lab).error == ""
@@ -73,6 +74,7 @@ def test_a_partner_without_failback_comes_along_to_the_preferred_node(running):
     assert without_failback(lab) == [100]
 
 
+@pytest.mark.many_cases
 def test_a_return_against_the_priorities_of_a_group_waits_for_the_last_node():
     groups = {"home": {"nodes": "pve1:2,pve2:1,pve3:1", "nofailback": True}}
     lab = start({100: {"node": "pve2", "ha": {"group": "home"}}}, {"groups": groups}, node_defaults={"release": 8.4})
@@ -99,6 +101,7 @@ def test_no_run_is_done_while_ha_has_a_staying_guest_elsewhere(step):
 
 
 @pytest.mark.runs_twice
+@pytest.mark.many_cases
 def test_a_second_copy_is_named_and_left_running():
     lab = start({101: DONGLE})
     cluster, node = lab.cluster, lab.cluster.nodes["pve1"]
@@ -120,6 +123,7 @@ def test_a_second_copy_is_named_and_left_running():
     assert 101 in node.running
 
 
+@pytest.mark.many_cases
 def test_it_stays_open_while_ha_fences_the_home_of_a_guest():
     lab = start({100: {}})
 
@@ -144,6 +148,7 @@ def test_the_way_home_fills_no_node():
     assert int(text.partition("Peak memory: ")[2].split()[0]) <= 90
 
 
+@pytest.mark.many_cases
 def test_the_balancer_is_off_between_the_nodes_but_not_in_a_pause():
     crs = {"ha": "static", "ha-auto-rebalance": 1}
     lab = start({100: {}}, node_defaults={"release": 9.2, "upgrade": 9.3}, datacenter={"crs": crs})

@@ -121,6 +121,7 @@ def test_a_restart_that_shows_only_after_the_installation_strands_no_node(start)
     assert (operator_state(lab), restarted(lab)) == (before, ["pve1"])
 
 
+@pytest.mark.many_cases
 def test_restart_only_installs_nothing_and_needs_no_repository(start):
     lab = cluster(start, REVISION)
     lab.cluster.faults.add({"shell": "apt-get", "effect": {"fail": "E: no network"}})

@@ -33,6 +33,7 @@ def test_the_nodes_of_a_round_overlap(start):
     assert_finished(lab, before)
 
 
+@pytest.mark.many_cases
 def test_after_a_failure_the_round_ends_and_no_other_starts(start):
     lab = start(**SEVEN)
     before, calls = operator_state(lab), itertools.count(1)

@@ -168,6 +168,7 @@ def test_a_goal_may_have_space_around_it(start):
     assert (outdated(lab), records(lab)) == ([], {})
 
 
+@pytest.mark.many_cases
 def test_a_failure_before_the_installation_is_undone(start):
     lab = start()
     before = operator_state(lab)
@@ -188,6 +189,7 @@ def test_the_wrong_kernel_has_to_be_pinned(start):
     job(lab).succeed()
 
 
+@pytest.mark.many_cases
 def test_there_is_a_report_without_quorum(start):
     lab = start(guests={100: VM})
 
@@ -216,6 +218,7 @@ def test_no_restart_with_a_guest_or_without_quorum(start):
     assert_finished(lab, before)
 
 
+@pytest.mark.many_cases
 def test_no_restart_when_another_node_fails_at_the_last_moment(start):
     lab = start()
     nodes = lab.cluster.nodes
@@ -247,6 +250,7 @@ def test_a_guest_that_died_stops_the_upgrade(start, vmid):
     job(lab, accept_checks=["guests"]).succeed()
 
 
+@pytest.mark.many_cases
 def test_users_may_stop_guests_on_other_nodes(start):
     lab = start()
     job(lab, nodes=["pve1"], after=lambda _node: lab.post("/nodes/pve2/qemu/110/status/stop")).succeed()
@@ -263,6 +267,7 @@ def test_onboot_is_announced(start):
 
 
 @pytest.mark.parametrize("lacking", [(), ("record", "node_restart.api")])
+@pytest.mark.many_cases
 def test_the_privileges_of_the_feature_are_enough(start, monkeypatch, lacking):
     """The shell of a node does the rest: onboot, the lock pool, and restarts."""
     lab = start()
@@ -276,6 +281,7 @@ def test_the_privileges_of_the_feature_are_enough(start, monkeypatch, lacking):
     assert_finished(lab, before)
 
 
+@pytest.mark.many_cases
 def test_a_guest_with_a_preferred_node_is_reported_as_moved(start):
     lab = start()
     lab.post("/cluster/ha/rules", {"rule": "home", "type": "node-affinity", "resources": "vm:100", "nodes": "pve1"})
@@ -297,6 +303,7 @@ def test_a_backup_that_starts_during_the_drain_is_waited_for(start, vmid):
     assert_finished(lab, before)
 
 
+@pytest.mark.many_cases
 def test_a_backup_is_waited_for(start):
     lab = start()
     before = operator_state(lab)
@@ -340,6 +347,7 @@ def test_homing_can_be_asked_for_by_a_later_run_and_afterwards(start, first):
     assert "reminder" not in str(lab.get("/pools"))
 
 
+@pytest.mark.many_cases
 def test_giving_up_undoes_what_is_safe(start):
     lab = start()
     before = operator_state(lab)
@@ -353,6 +361,7 @@ def test_giving_up_undoes_what_is_safe(start):
     assert not Job(lab, state="abandoned").succeed().result["changed"]
 
 
+@pytest.mark.many_cases
 def test_giving_up_waits_for_a_node_that_restarts(start):
     lab = start()
     before = operator_state(lab)
@@ -361,6 +370,7 @@ def test_giving_up_waits_for_a_node_that_restarts(start):
     assert (operator_state(lab), outdated(lab), records(lab)) == (before, ["pve2"], {})
 
 
+@pytest.mark.many_cases
 def test_giving_up_lists_what_is_not_safe(start):
     lab = start()
     before = operator_state(lab)
@@ -381,6 +391,7 @@ def test_giving_up_lists_what_is_not_safe(start):
 
 
 @pytest.mark.parametrize("edit", ["text", "data"])
+@pytest.mark.many_cases
 def test_an_edited_record_can_only_be_given_up(start, edit):
     lab = start()
     first = job(lab, install=refuse).run()
@@ -409,6 +420,7 @@ def test_a_record_in_a_file_locks_others_out_with_the_pool(start, tmp_path):
 
 @pytest.mark.parametrize("scene", ["upgrade-emptied", "upgrade-second-node"])
 @pytest.mark.parametrize("release", releases_with("upgrade-emptied"))
+@pytest.mark.many_cases
 def test_an_upgrade_of_an_earlier_release_is_finished(release, scene, tmp_path):
     lab = unpack(release, scene, tmp_path)
     lab.advance(180)
@@ -455,6 +467,7 @@ def test_a_record_of_an_earlier_release_is_enough_at_each_stage(release, scene, 
 
 @pytest.mark.parametrize("state", ["upgraded", "abandoned"])
 @pytest.mark.parametrize("release", releases_with("upgrade-ha-ignored"))
+@pytest.mark.many_cases
 def test_a_guest_that_an_earlier_release_took_from_ha_is_given_back(release, state, tmp_path):
     lab = unpack(release, "upgrade-ha-ignored", tmp_path)
     lab.advance(60)

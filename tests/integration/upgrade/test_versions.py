@@ -73,6 +73,7 @@ def test_nodes_with_other_sources_are_named_before_the_start(start):
     assert "pve2 has corosync 3.1.11-pve1" in job(lab).succeed().report["answer"]
 
 
+@pytest.mark.many_cases
 def test_production_gets_what_staging_has_saved(start, tmp_path):
     path = tmp_path / "tested.yml"
     staging = cluster(start)
@@ -92,6 +93,7 @@ def test_production_gets_what_staging_has_saved(start, tmp_path):
     assert versions(production) == [TESTED] * 3
 
 
+@pytest.mark.many_cases
 def test_the_step_to_9_gets_the_versions_of_a_file_and_keeps_what_is_left_of_8(start):
     lab = start(
         nodes=["pve1", "pve2", "pve3"],
@@ -116,6 +118,7 @@ def test_a_goal_is_not_passed(start, goal):
     assert found == {("9.2.11", "9.2.6", "10.1.2")}
 
 
+@pytest.mark.many_cases
 def test_a_node_that_runs_the_goal_shows_what_belongs_to_it(start):
     lab = cluster(start, {"pve1": {}, "pve2": {}, "pve3": {"release": "9.2"}}, upgrade="9.3")
     job(lab, goal="9.2.11").succeed()

@@ -92,6 +92,7 @@ def closet(monkeypatch):
     return lab
 
 
+@pytest.mark.many_cases
 def test_the_controller_gets_room_first(closet):
     assert not upgrade(closet).error and not outdated(closet)
     assert downtimes(closet)[100] < 5

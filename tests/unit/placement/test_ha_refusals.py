@@ -33,6 +33,7 @@ def outline(plan):
 
 @pytest.mark.parametrize("seed", range(12))
 @pytest.mark.parametrize("steers", [True, False])
+@pytest.mark.many_cases
 def test_plans_and_their_reasons_are_the_same_on_9_1_and_9_2(seed, steers):
     old, new = crowded(seed, "9.1.4"), crowded(seed, "9.2.11")
     policy = wish(steers=steers, pinned=Pinned.AUTO)
