@@ -39,7 +39,9 @@ def with_changes(result: dict[str, Any], writes: Writes, *, refusal: bool) -> di
             result["failure"]["changed"] = True
         return result | {"changed": True}
     if refusal and writes.mention_none:
-        return result | {"changed": False, "msg": f"{result['msg']} Nothing was changed."}
+        # The last of several lines may be a command that users copy.
+        gap = "\n" if "\n" in result["msg"] and not result["msg"].endswith(".") else " "
+        return result | {"changed": False, "msg": f"{result['msg']}{gap}Nothing was changed."}
     return result | {"changed": False}
 
 

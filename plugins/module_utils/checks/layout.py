@@ -9,11 +9,11 @@ from dataclasses import replace
 
 from ..common.quantity import join_with_and, singular_or_plural
 from ..model.cluster.resources import Guest
-from ..model.ha.ha_config import NODES, our_rules
+from ..model.ha.ha_config import NODES, REPLICAS_COMMENT, HaRule, our_rules
 from ..model.state import ClusterState
 from ..model.verdicts.protection import describe_left_out, failover_nodes, recovery_choices, why_no_start
 from .failover import FAILOVER_LOST
-from .finding import Finding
+from .finding import Finding, Severity
 from .protection import LAST_REPLICA
 
 
@@ -54,6 +54,18 @@ def check_rule_fits_replicas(state: ClusterState) -> Iterator[Finding]:
             guest=guest.vmid,
             nodes=sorted(replicas),
         ).unless_accepted()
+
+
+def check_kept_on_one_node(guest: Guest, rule: HaRule) -> Iterator[Finding]:
+    """Report a rule that was written for one node. Tasks do that until a first copy is complete."""
+    if guest.managed and rule.active and rule.comment == f"{REPLICAS_COMMENT}: {guest.node}" and len(rule.nodes) == 1:
+        yield FAILOVER_LOST.found(
+            f"the HA rule {rule.id} keeps {guest.label} on {guest.node}, so HA cannot recover it",
+            "unless its guest_layout or replication policy still runs, run that again",
+            severity=Severity.WARN,
+            guest=guest.vmid,
+            node=guest.node,
+        )
 
 
 def describe_unused_replicas(state: ClusterState) -> Iterator[str]:

@@ -70,6 +70,7 @@ def test_a_guest_waits_for_its_node_if_that_and_the_controller_die_after_the_mov
     with mock.patch.object(lab, "request", dying), pytest.raises(Killed):
         task(lab, "guest_layout", **WISH)
     lab.advance(300)
+    assert "keeps 100 vm100 on pve1, so HA cannot" in succeeds(lab, "status_info")["left_behind"][0]["message"]
     bring_back(kill(lab, seconds=600), seconds=600)
     assert running(lab) == [(100, "pve1")]
 

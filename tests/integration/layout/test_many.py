@@ -183,3 +183,10 @@ def test_after_a_guest_has_lost_its_failover_no_other_gives_up_its_own():
     with failing(lab, {"task": "replicate", "phase": "disks", "effect": {"fail": "out of space"}}):
         fails(lab, "guest_layout", layouts={"100": {}, "101": {}}, storage="tank", replicas=["pve2"])
     assert storages(lab, 101) == {"scsi0": "nfs"}
+
+
+def test_a_command_at_the_end_of_a_refusal_stays_alone_on_its_line():
+    lab = cluster(TWO)
+    succeeds(lab, "drain", node="pve1")
+    *_lines, command, last = fails(lab, "guest_layout", layouts={"web": {"node": "pve1"}}).splitlines()
+    assert "ansible-playbook" in command and last == "Nothing was changed."

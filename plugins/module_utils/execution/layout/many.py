@@ -32,7 +32,7 @@ from .order import GuestWithSteps, Order
 from .read import LayoutPlan, read_plans
 from .rehearsal import Rehearsal
 from .request import LayoutRequest
-from .result import Result, describe_totals, joined, many_result, totals
+from .result import Result, describe_totals, each_once, joined, many_result, totals
 from .run import LayoutRun
 from .snapshot import partners_of, read_state
 
@@ -81,6 +81,8 @@ class _ManyRun:
         if changing := {turn.vmid for turn in turns if any(judged.changes for judged in turn.steps)}:
             self.report.say(f"  {describe_totals(len(changing), total)}")
         if not self.check:
+            if turns:
+                self._show_refusals()
             self._take(turns, ends)
         return many_result({name: self.rows[name] for name in self.runs}, self.labels, total)
 
@@ -168,6 +170,12 @@ class _ManyRun:
         finally:
             for runner in group.items.values():
                 runner.steps.close()
+
+    def _show_refusals(self) -> None:
+        """The result has them too, but an interrupted run has no result."""
+        refusals = {name: [row["msg"]] for name, row in self.rows.items() if row.get("failed")}
+        for text in each_once(refusals, self.labels):
+            self.report.say(f"  Left out: {text}")
 
     def _show_progress(self, turns: Mapping[Turn, Rehearsal], left: Mapping[Turn, Rehearsal], seconds: float) -> None:
         guests = {turn.vmid for turn in turns}
