@@ -190,3 +190,10 @@ def test_a_command_at_the_end_of_a_refusal_stays_alone_on_its_line():
     succeeds(lab, "drain", node="pve1")
     *_lines, command, last = fails(lab, "guest_layout", layouts={"web": {"node": "pve1"}}).splitlines()
     assert "ansible-playbook" in command and last == "Nothing was changed."
+
+
+def test_a_node_that_does_not_answer_is_said_once():
+    lab = cluster({vmid: VM | {"node": "pve2"} for vmid in (100, 101)})
+    with failing(lab, {"match": {"path": "/config$"}, "effect": {"status": 595, "reason": "Connection refused"}}):
+        _head, cause = fails(lab, "guest_layout", layouts={"100": {}, "101": {}}).splitlines()
+    assert "The same holds for 101" in cause

@@ -75,5 +75,6 @@ def test_a_trim_needs_a_migration_that_is_followed(one, trim, wait, kind):
 
 
 def test_the_end_of_a_run_that_was_in_progress_ends_the_wait():
-    session = Canned({"/nodes/pve1/replication/104-2/status": {"id": "104-2", "guest": 104, "last_sync": 5}})
+    status = {"id": "104-2", "guest": 104, "target": "pve2", "last_sync": 5}
+    session = Canned({"/nodes/pve1/replication/104-2/status": status})
     assert sync.has_synced(session, replace(job(), last_sync=5, running=True))

@@ -115,11 +115,15 @@ def _diff_of(label: str, diff: Result) -> Result:
 def each_once(texts: Mapping[str, Sequence[str]], labels: Mapping[str, str]) -> list[str]:
     """Return the texts about guests. Of those that only differ by their guest, the first names the other guests."""
     about = ((labels.get(name, name), text) for name, own in texts.items() for text in own)
-    alike = group_by_key((text.replace(label, ""), (label, text)) for label, text in about)
+    alike = group_by_key((_without_guest(text, label), (label, text)) for label, text in about)
     lines = []
-    for (first, text), *others in alike.values():
+    for general, ((first, text), *others) in alike.items():
         more = list(dict.fromkeys(label for label, _text in others if label != first))
-        lines.append(
-            f"{text} The same holds for {format_short_list(more, _NAMED)}." if more and first in text else text
-        )
+        is_shared = bool(more) and general != text
+        lines.append(f"{text} The same holds for {format_short_list(more, _NAMED)}." if is_shared else text)
     return lines
+
+
+def _without_guest(text: str, label: str) -> str:
+    """The path of a failed request has the VMID, with which a label begins."""
+    return text.replace(label, "").replace(f"/{label.partition(' ')[0]}/", "")
