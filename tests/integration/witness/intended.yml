@@ -15,7 +15,7 @@
 a disk that no job copies stays on shared storage:
   from: 2.1.0
   harm: The disk is lost with its node.
-  page: disk with ``replicate=0`` off shared storage
+  page: disk with replicate=0 off shared storage
   kinds: [fails]
   commands: [move_disk]
   shows: has replicate=0, so on .* \(replica-skipped\)
