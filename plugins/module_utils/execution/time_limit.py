@@ -21,7 +21,7 @@ _SLACK = 2
 _SLOWEST_USUAL_RATE = SLOWEST_USUAL_MBIT * 125_000
 """Bytes a second that count at most. Estimates assume faster links and disks than many clusters have."""
 
-WaitUntil = Callable[[float | None], bool]
+WaitUntil = Callable[["float | None"], bool]
 """A function that waits up to a time of the clock, or without a limit, and returns whether the work is over."""
 FindCopies = Callable[[], Mapping[Hashable, Cost]]
 

@@ -43,6 +43,7 @@ class Run:
     paths: list
     writes: list
     began: int
+    ran: set
 
 
 def command(text, *variables):
@@ -108,6 +109,7 @@ def printed(lab, work):
 
 def paste(lab, line):
     began, request, paths, writes = lab.cluster.engine.now, lab.request, [], []
+    ran = set(places(lab))
 
     def send(method, path, params=None, **more):
         if changes_a_guest(method, path):
@@ -118,7 +120,7 @@ def paste(lab, line):
     with mock.patch.object(lab, "request", send):
         result = type_command(lab, line)
     lab.advance(60)
-    return Run(lab, line, result, paths, writes, int(began))
+    return Run(lab, line, result, paths, writes, int(began), ran)
 
 
 def resumed(work, row, option):

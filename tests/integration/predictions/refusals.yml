@@ -291,6 +291,9 @@ refusals:
 
 # Blocking findings for moves that Proxmox VE would start, and the harm that is certain.
 harm:
+  replica-newer-data: the last writes of a failed node are overwritten
+  replica-no-base: the job fails for good, and HA starts the guest from an old replica
+  replica-only-copy: the only copy of a disk is deleted
   cannot-start: a guest that runs is shut down, and stays off
   connection-cut: guests stay off, and nobody can ask for their start
   controller-stops: the run ends halfway
