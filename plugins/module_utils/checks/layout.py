@@ -61,7 +61,8 @@ def check_kept_on_one_node(guest: Guest, rule: HaRule) -> Iterator[Finding]:
     if guest.managed and rule.active and rule.comment == f"{REPLICAS_COMMENT}: {guest.node}" and len(rule.nodes) == 1:
         yield FAILOVER_LOST.found(
             f"the HA rule {rule.id} keeps {guest.label} on {guest.node}, so HA cannot recover it",
-            "unless its guest_layout or replication policy still runs, run that again",
+            "unless its guest_layout or replication policy still runs, run that again. It needs a replica on a node"
+            " where it can start",
             severity=Severity.WARN,
             guest=guest.vmid,
             node=guest.node,

@@ -214,7 +214,8 @@ def test_the_night_after_a_failover_keeps_the_failed_node_in_the_rule(way):
 
 def test_a_policy_is_not_green_while_a_first_copy_waits_for_its_node():
     lab = kill(cluster({100: VM}), "pve2", seconds=120)
-    assert "HA cannot recover 100" in ask(lab, "replication_policy", ["pve1", "pve2"], nights=1)["msg"]
+    for check in (True, False):
+        assert "HA cannot recover 100" in ask(lab, "replication_policy", ["pve1", "pve2"], nights=1, check=check)["msg"]
     bring_back(lab, "pve2", seconds=600)
     assert not ask(lab, "replication_policy", ["pve1", "pve2"], nights=1).get("failed")
     assert running(kill(lab, seconds=600)) == [(100, "pve2")]
@@ -241,3 +242,10 @@ def test_a_node_whose_networks_cannot_be_read_does_not_join_the_rule():
     with failing(lab, {"match": {"path": "pve2/network"}, "effect": {"status": 500, "reason": "got no answer"}}):
         ask(lab, "replication_policy", THREE, nights=1)
     assert ["pve2" in row["nodes"] for row in lab.get("/cluster/ha/rules")] == [False]
+
+
+def test_a_replica_that_is_added_after_a_failover_joins_the_rule_at_once():
+    lab = kill(cluster({100: VM | {"replicate": ["pve2"]}}, {"replicas-pve1-pve2": ours(100)}), seconds=600)
+    assert not ask(lab, "replication_policy", THREE, nights=1).get("failed")
+    (rule,) = lab.get("/cluster/ha/rules", node="pve2")
+    assert sorted(rule["nodes"].split(",")) == list(THREE)

@@ -291,5 +291,7 @@ def test_a_migration_is_no_failover():
 def test_the_pause_of_a_killed_task_does_not_strand_the_guest(module, options):
     lab = killed_between_the_disks()
     lab.advance(7200)
+    succeeds(lab, module, **options, check=True)
+    assert is_paused(lab)
     succeeds(lab, module, **options)
     assert lab.cluster.guest(100).node == "pve2" and not is_paused(lab)

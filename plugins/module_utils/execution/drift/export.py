@@ -17,8 +17,8 @@ from ...planning.drift.found import FoundCluster
 from ...planning.drift.text import file_text
 from ..guest.identity import read_occupants
 from ..locate import read_resources
-from ..replication.paused import refuse_exporting_borrowed_rates
 from ..rights import read_rights, require_privileges
+from ..snapshot.paused import refuse_exporting_borrowed_rates
 from .outdated import known_identities, refresh_variables
 from .read import read_found_cluster, why_unknown
 from .resolve import read_comparison

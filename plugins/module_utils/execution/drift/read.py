@@ -25,10 +25,10 @@ from ...work.record import Records
 from ..datacenter.network_info import node_networks
 from ..datacenter.newest_node import newest_host
 from ..guest.debts import review_all
-from ..replication.paused import as_unpaused
 from ..replication.read import read_verdicts
 from ..rights import hidden_guests_path
 from ..snapshot.collect import SnapshotParts, collect_snapshot
+from ..snapshot.paused import as_unpaused
 from ..snapshot.replicas import with_replica_evidence
 
 _PARTS = frozenset({"nodes", "guests", "cluster", "storages", "replication", "ha"})

@@ -20,8 +20,8 @@ from ...planning.layout.wish import Wish, storages_by_disk, users_replicas
 from ...work.record import Records
 from ..locate import read_resources
 from ..move.in_progress import shows_no_move
-from ..replication.paused import refuse_exporting_borrowed_rates
 from ..rights import read_rights, require_privileges
+from ..snapshot.paused import refuse_exporting_borrowed_rates
 from .earlier_work import describe_unfinished_work
 from .read import LayoutPlan, plan_for, read_plans
 

@@ -23,9 +23,9 @@ from ...model.storage.disk import volume_name
 from ...model.storage.storages import Storage
 from ...model.verdicts.replica import Replica, judge_replica, replicated_disks
 from ...planning.replication.replica_set import effective_jobs
-from ..replication.paused import as_unpaused
 from ..replication.read import read_verdicts
 from ..snapshot.collect import start_obstacles
+from ..snapshot.paused import as_unpaused
 from ..snapshot.reader import Reader
 
 

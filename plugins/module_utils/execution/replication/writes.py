@@ -17,8 +17,8 @@ from ...model.replication.jobs import ReplicationJob
 from ...model.verdicts.pending_undo import why_setting_is_held
 from ...planning.replication.replica_set import GuestPlan, JobChange
 from ...work.record import Records
+from ..snapshot.paused import refuse_ending_pauses
 from ..volume_gate import FRESH_S, require_replica_snapshots_unneeded, require_replica_unused
-from .paused import refuse_ending_pauses
 
 JOBS = "/cluster/replication"
 TRIES = 5

@@ -23,9 +23,9 @@ from ...model.storage.disk import Disk
 from ...planning.placement.cost import cost_of_copy
 from ...work.steps import ClusterSteps, Steps
 from ..loans.jobs import JobLoans, may_change_jobs
-from ..replication.paused import as_unpaused
 from ..replication.read import read_verdicts
 from ..replication.runs import POLL
+from ..snapshot.paused import as_unpaused
 from .work import DiskStep, DiskWork
 
 _SHOWS_S = 3.0

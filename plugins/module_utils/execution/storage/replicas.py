@@ -23,9 +23,9 @@ from ...model.cluster.resources import Guest
 from ...model.replication.jobs import ReplicationJob
 from ..loans.copy_rates import CopyRates
 from ..locate import read_resources
-from ..replication.paused import as_unpaused
 from ..replication.read import check_rights, read_verdicts
 from ..replication.runs import AwaitedRun, run_jobs, why_not_repaired
+from ..snapshot.paused import as_unpaused
 from ..time_limit import TimeLimit
 
 
