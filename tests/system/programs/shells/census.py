@@ -31,7 +31,7 @@ ADVICE = {
     "execution/recovery/backups.py": ("mv ", "pct restore", "qmrestore", "pvesr disable"),
     "execution/recovery/retired.py": ("sed -i", "rm -r"),
     "execution/upgrade/effect.py": ("systemctl restart",),
-    "planning/loans/kinds.py": ("ceph osd unset", "sleep ", "ha-manager ", "pvesh set", "pvesr enable"),
+    "planning/loans/kinds.py": ("ceph osd unset", "sleep ", "ha-manager ", "pvesh set", "pvesr "),
     "model/zfs/datasets.py": ("zfs release",),
     "model/records/left_behind.py": ("ha-manager ",),
     "model/cluster/move_failure.py": ("mv ",),
@@ -46,8 +46,8 @@ ADVICE = {
 _SHELL_SYNTAX = re.compile(r"\S (?:&&|\|\|) \S|2>|\$\(")
 _FORMAT_FIELD = re.compile(r"(?<!\$)\{\w*\}")
 _ENGLISH = re.compile(r"find out|hostname \w|shutdown (?:CT|VM|$)|\S+ (?:is|gives|warns:) |\^|.*\(accepted\)|ceph rep")
-_NO_COMMAND = re.compile(r"ip ip6$|\[\]\[")
-"""The keys of a network device, and a class of characters."""
+_NO_COMMAND = re.compile(r"ip ip6$|\[\]\[|zfs error:")
+"""The keys of a network device, a class of characters, and the error of a job."""
 
 
 @dataclass(frozen=True, order=True)
