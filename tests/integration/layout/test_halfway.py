@@ -134,3 +134,13 @@ def test_a_disk_that_the_token_may_not_list_is_not_taken_for_missing():
     least = [("/vms", "VM.Audit"), ("/vms", "VM.Config.Disk"), ("/storage", "Datastore.AllocateSpace")]
     succeeds(lab, "move_disk", guest="100", disk="scsi0", storage="tank", privileges=least, shells=False)
     assert lab.get("/nodes/pve1/qemu/100/config")["scsi0"].startswith("tank:")
+
+
+def test_a_replica_that_lacks_a_new_disk_also_stays_until_its_successor_works():
+    disks = {"scsi0": "tank:1G", "scsi1": "nfs:1G"}
+    lab = many.cluster({100: {"node": "pve1", "memory": "1G", "disks": disks, "replicate": ["pve2"]}})
+    lab.post("/nodes/pve1/qemu/100/move_disk", {"disk": "scsi1", "storage": "tank", "delete": 1})
+    lab.advance(30)
+    with failing(lab, BROKEN):
+        fails(lab, "guest_layout", guest="100", storage="fast", replicas=["pve3"])
+    assert job_states(lab) == {"100-0": ("pve2", "enabled")}

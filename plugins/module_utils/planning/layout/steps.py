@@ -138,6 +138,11 @@ class _Order:
         return set() if self.layout.names_replicas else self.disabled & self.layout.holders
 
     @property
+    def working(self) -> set[str]:
+        """The targets that have a copy and a job that runs. That copy may lack a new disk, or cannot be seen."""
+        return self.sound | (self.copied - self.failing - self.disabled) if self.local else self.sound
+
+    @property
     def migrates_first(self) -> bool:
         """Shared disks migrate for free, and a storage of the new node alone can only be reached from there."""
         return not self.local or not all(target.on(self.node) for target in self.targets)
@@ -156,7 +161,7 @@ class _Order:
         local = [target for target in targets if not target.shared]
         if local:
             kept = self._jobs_to_keep_on(local)
-            if self.sound and not kept & self.sound:
+            if self.working and not kept & self.working:
                 kept |= self._replicate_to_a_successor()
             if self.local:
                 # Only a job that runs copies the moved disks, and deletes the old ones from its replica.
@@ -230,7 +235,7 @@ class _Order:
             return set()
         able = {name for name in self.jobs - self.state.offline if all(storage.on(name) for storage in storages)}
         wanted = self.jobs & self.layout.holders
-        return wanted if wanted & self.sound else wanted | (able & self.sound)
+        return wanted if wanted & self.sound else wanted | (able & self.working)
 
     def _replicate_to_a_successor(self) -> set[str]:
         """Copy the present disks to a wanted node, because the working replicas have to go before the move."""

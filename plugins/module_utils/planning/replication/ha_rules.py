@@ -117,8 +117,7 @@ def plan_replica_ha_rules(
     found = propose_rules(wishes, rules)
     while conflicts := list(_refused_resources(found, rules)):
         against += conflicts
-        refused = {conflict.resource for conflict in conflicts}
-        wishes = {sid: wish for sid, wish in wishes.items() if sid not in refused}
+        wishes = {sid: wishes[sid] for sid in sorted(wishes.keys() - {item.resource for item in conflicts})}
         found = propose_rules(wishes, rules)
     everywhere = {item.resource for item in against if members and set(members) <= set(holders[item.resource])}
     against = [item for item in against if item.resource not in everywhere]
@@ -140,11 +139,8 @@ def propose_rules(wishes: Mapping[str, Wish], rules: Iterable[HaRule], *, alone:
             rule = by_id.get(name, HaRule(name, NODES))
             is_free = name not in written and all(wishes.get(other, ("", ()))[1] == nodes for other in rule.sids)
             given = ranks if is_free else written.get(name, rule.nodes)
-            if (
-                rule.type == NODES
-                and (is_free or name in written or not rule.disabled)
-                and _may_join(given, ranks, home)
-            ):
+            is_usable = rule.type == NODES and (is_free or name in written or not rule.disabled)
+            if is_usable and _may_join(given, ranks, home):
                 written[name], chosen[sid] = given, name
                 break
 
@@ -193,8 +189,7 @@ def rules_after(judgement: HaJudgement, before: Iterable[HaRule]) -> dict[str, H
     rules = {rule.id: rule for rule in before}
     for name, sids in judgement.rest.items():
         rules[name] = replace(rules[name], sids=tuple(sids))
-    for item in judgement.proposals:
-        rules[item.rule] = item.as_rule()
+    rules |= {item.rule: item.as_rule() for item in judgement.proposals}
     return {name: rule for name, rule in rules.items() if rule.sids}
 
 
@@ -219,9 +214,7 @@ def _contradiction(sid: str, rule: HaRule, nodes: Collection[str]) -> Contradict
     why = f"HA rule {rule.id} does not keep {sid} from nodes without a copy"
     if rule.strict and rule.positive:
         others = sorted(set(rule.nodes) - set(nodes), key=natural_sort_key)
-        why = (
-            f"HA rule {rule.id} lets {sid} start on {', '.join(others)}, which"
-            f" {singular_or_plural(others, 'holds', 'hold')} no copy"
-        )
+        hold = singular_or_plural(others, "holds", "hold")
+        why = f"HA rule {rule.id} lets {sid} start on {', '.join(others)}, which {hold} no copy"
     remedy = f"make the nodes of {rule.id} {', '.join(nodes)} and strict, or replicate to all of its nodes"
     return Contradiction(rule.id, resource=sid, why=why, remedy=remedy)
