@@ -81,7 +81,10 @@ def bad_failover(lab, vmid, wish):
 def faults_of_result(crowd, lab, vmid, row, before):
     """:param row: the guest's result; None if it is not listed. :param before: its state before all runs."""
     if row is None or (row.get("failed") and not row["changed"] and not crowd.kill):
-        if state_of(lab, vmid) != before:
+        (node, disks, *_rest), _rule = before
+        # HA recovers the guests of a dead node by itself, with their disks as they are.
+        is_recovered = not lab.cluster.nodes[node].up and place_of(lab, vmid)[1] == disks
+        if state_of(lab, vmid) != before and not is_recovered:
             yield f"it was {'refused' if row else 'not listed'}, but has changed"
     elif not row.get("failed"):
         (*_place, ran), _rule = before

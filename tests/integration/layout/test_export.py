@@ -71,3 +71,10 @@ def test_the_playbook_only_writes_that_file_and_keeps_an_edited_one(tmp_path):
         assert "overwrite=true" in site.run(*words) and file.read_text() == edited
         ok(site.run(*words, "-e", "overwrite=true"))
         assert file.read_text() == written
+
+
+def test_a_guest_is_left_out_until_its_job_has_run_from_its_node():
+    lab = cluster({100: ON_ZFS})
+    lab.post("/cluster/replication", {"id": "100-0", "target": "pve2", "type": "local"})
+    result = succeeds(lab, "export_info", layouts=True)
+    assert result["variables"] == {"pve_layouts": {}} and "has not run from pve1" in result["text"]

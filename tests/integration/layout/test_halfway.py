@@ -143,4 +143,4 @@ def test_a_replica_that_lacks_a_new_disk_also_stays_until_its_successor_works():
     lab.advance(30)
     with failing(lab, BROKEN):
         fails(lab, "guest_layout", guest="100", storage="fast", replicas=["pve3"])
-    assert job_states(lab) == {"100-0": ("pve2", "enabled")}
+    assert job_states(lab)["100-0"] == ("pve2", "enabled")

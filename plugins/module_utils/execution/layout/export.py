@@ -79,6 +79,10 @@ def _entry_of(plan: LayoutPlan) -> _Entry:
     guest, disks = plan.guest, storages_by_disk(plan.config)
     if not shows_no_move(guest):
         return _Entry(None, "left out, because it migrates.")
+    if any(replica.irreplaceable for replica in plan.replicas.values()):
+        return _Entry(None, f"left out, because {guest.node} lacks one of its disks.")
+    if jobs := [job.id for job in plan.state.replication_jobs if job.has_never_run_here and not job.disabled]:
+        return _Entry(None, f"left out, because job {jobs[0]} has not run from {guest.node} yet.")
     storage = next(iter(disks.values())) if len(set(disks.values())) == 1 else disks
     place = {"node": guest.node} | ({"storage": storage} if disks else {})
     wish = Wish(guest.node, storage or None)

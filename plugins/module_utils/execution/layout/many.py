@@ -36,6 +36,9 @@ from .result import Result, describe_totals, each_once, joined, many_result, tot
 from .run import LayoutRun
 from .snapshot import partners_of, read_state
 
+_ABOUT_NEIGHBOURS = frozenset({"memory", "space", "space-headroom", "placement-strict", "ha-rule"})
+"""The findings that can end when another guest leaves the target."""
+
 
 def run_many(
     session: Session, requests: Sequence[LayoutRequest], parallel: int, report: Report, *, check: bool = False
@@ -138,7 +141,7 @@ class _ManyRun:
         refused = [item for item in wanted if item.request.guest in order.refused]
         for item in refused:
             error = order.refused[item.request.guest]
-            if isinstance(error, Blocked):
+            if any(found["id"] in _ABOUT_NEIGHBOURS for found in error.details.get("findings", ())):
                 error.message += _describe_guests_in_the_way(item, refused)
             self._fail(item.request.guest, error)
         for rehearsal in order.rehearsals:
