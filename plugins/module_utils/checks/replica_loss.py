@@ -74,7 +74,9 @@ def check_replica_deleted(
             job=job.id,
             keys=keys,
         ).unless_accepted()
-    elif replica.newer or (after_failover and job.has_never_run_here):
+    # The consent for a lost disk does not cover the last writes to the others.
+    newer = set(replica.newer).difference(disk.volid for disk in replica.irreplaceable)
+    if newer or (after_failover and job.has_never_run_here):
         yield _newer_data_finding(guest, replica, offline, "deleted", f"to keep them, {keep}")
 
 

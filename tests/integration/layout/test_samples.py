@@ -6,7 +6,31 @@ import pytest
 
 from tests.integration.layout import crowds, draw_crowds, losses, past, ways, wishes
 
-FOUND_LOSSES = (9, 20, 40, 48, 65, 67, 83, 84, 169, 315, 362, 391, 392, 463, 483, 498, 510, 572, 586, 2590)
+FOUND_LOSSES = (
+    9,
+    20,
+    40,
+    48,
+    60,
+    65,
+    67,
+    83,
+    84,
+    169,
+    315,
+    362,
+    391,
+    392,
+    463,
+    483,
+    498,
+    510,
+    572,
+    586,
+    2590,
+    3981,
+    4693,
+)
 FOUND_WAYS = (3, 19, 46, 73, 76)
 FOUND_SCARCE = (3, 33, 56, 109, 118, 149)
 
