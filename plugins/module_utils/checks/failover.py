@@ -74,11 +74,13 @@ def _check_relocation_kept(before: ClusterState, after: ClusterState) -> Iterato
     jobs = [job.id for job in after.replication_jobs if not job.removing]
     if not jobs or not has_no_volume_to_send(after, guest.vmid) or has_no_volume_to_send(before, guest.vmid):
         return
-    reasons = {name: why_no_start(after, guest.vmid, name, ()) for name in recovery_choices(after, guest)}
-    if (unable := [name for name, why in reasons.items() if why]) and len(unable) < len(reasons):
+    choices = recovery_choices(after, guest)
+    obstacles = {name: item for name in choices for item in after.start_obstacles(guest.vmid, name) if not item.storage}
+    if obstacles and any(not why_no_start(after, guest.vmid, name, ()) for name in choices) and len(choices) > 1:
+        unable = list(obstacles)
         yield FAILOVER_LOST.found(
-            f"HA may recover {guest.label} on {unable[0]}, where it cannot start ({reasons[unable[0]]}), and job"
-            f" {join_with_and(jobs)} without a disk would then keep it there",
+            f"HA may recover {guest.label} on {unable[0]}, where it may not start ({obstacles[unable[0]].message}),"
+            f" and job {join_with_and(jobs)} without a disk would then keep it there",
             "move its disks with guest_layout, which can remove the jobs too",
             guest=guest.vmid,
             nodes=unable,

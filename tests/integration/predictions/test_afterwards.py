@@ -55,7 +55,7 @@ def test_random_calls_on_guests_with_a_failover(first):
 
 
 def test_random_calls_on_guests_that_need_what_only_some_nodes_have():
-    assert_nothing_breaks([*range(30), 41], draw_scarce_call)
+    assert_nothing_breaks([*range(30), 39, 41, 90], draw_scarce_call)
 
 
 def test_each_kind_of_loss_is_noticed():

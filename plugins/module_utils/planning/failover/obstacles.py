@@ -29,7 +29,7 @@ _LASTING = frozenset(
 
 
 class StartObstacles:
-    """Answers for a guest and a node. What the user may not read is no obstacle, but a failed read is.
+    """Answers for a guest and a node. What the user may not read is no certain obstacle, but a failed read is.
 
     :param read: returns a snapshot with the guests and all nodes. It is called once, for the first question.
     """
@@ -54,7 +54,7 @@ class StartObstacles:
             return (StartObstacle(f"the networks of {name} could not be read"),)
         move = self._moves.move(replace(guest, status="stopped"), node, Mode.RESTART)
         found = (item for item in judge_start(replace(move, ha=None)) if item.id in _LASTING)
-        obstacles = [StartObstacle(item.message) for item in found if not item.evidence.get("unsure")]
+        obstacles = [StartObstacle(item.message, is_certain=not item.evidence.get("unsure")) for item in found]
         for storage in sorted({disk.storage for disk in config.disks if disk.attached and disk.storage}):
             if (defined := state.storage(storage)) is not None and not defined.on(name):
                 obstacles.append(StartObstacle(f"{name} does not have the storage {storage}", storage))
