@@ -2795,7 +2795,7 @@ releases:
       - A replica that may have a failed node's last writes is not overwritten or
         deleted. Run ``recover_node`` while that node is dead, set the data aside
         with ``repair`` afterwards, or accept ``replica-newer-data``.
-      - A task is refused if HA could afterwards not start a guest, as on a node without
+      - A task is refused if HA might afterwards not start a guest, as on a node without
         its VNet. Choose another replica, use ``guest_layout``, or accept ``ha-failover-lost``.
       - An unused disk that cannot be measured and may not fit is refused, except
         on its way home. Remove it, or accept ``space-unsure``.

@@ -144,3 +144,12 @@ def test_a_replica_that_lacks_a_new_disk_also_stays_until_its_successor_works():
     with failing(lab, BROKEN):
         fails(lab, "guest_layout", guest="100", storage="fast", replicas=["pve3"])
     assert job_states(lab)["100-0"] == ("pve2", "enabled")
+
+
+def test_a_successor_that_has_lost_its_copy_gets_one_before_the_good_replica_goes():
+    fast = {"type": "zfspool", "pool": "fast", "sparse": True, "nodes": ["pve1", "pve3"]}
+    lab = many.cluster({100: VM | {"disk": "tank:1G", "replicate": ["pve2", "pve3"]}}, fast=fast)
+    sh(lab, "pve3", "zfs destroy -r tank/vm-100-disk-0")
+    with failing(lab, {"task": "replicate", "phase": "disks", "effect": {"fail": "out of space"}}):
+        fails(lab, "guest_layout", guest="100", storage="fast", replicas=["pve3"])
+    assert "vm-100-disk-0" in sh(lab, "pve2", "zfs list -H -o name")

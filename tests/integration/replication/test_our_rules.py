@@ -249,3 +249,18 @@ def test_a_replica_that_is_added_after_a_failover_joins_the_rule_at_once():
     assert not ask(lab, "replication_policy", THREE, nights=1).get("failed")
     (rule,) = lab.get("/cluster/ha/rules", node="pve2")
     assert sorted(rule["nodes"].split(",")) == list(THREE)
+
+
+def test_a_first_rule_does_not_leave_out_the_node_that_has_just_failed():
+    storages = {"tank": {"type": "zfspool", "pool": "tank", "nodes": ["pve1", "pve2"]}}
+    lab = kill(cluster({100: VM | {"replicate": ["pve2"]}}, nodes=THREE, storages=storages), seconds=600)
+    ask(lab, "replication_policy", ["pve1", "pve2"], nights=1)
+    bring_back(lab, seconds=2400)
+    assert running(kill(lab, "pve2", seconds=900)) == [(100, "pve1")]
+
+
+def test_check_mode_does_not_foresee_a_copy_on_an_offline_node():
+    lab = kill(cluster({100: VM}), "pve2", seconds=120)
+    (proposal,) = ask(lab, "replication_policy", THREE, nights=1, check=True)["ha"]["proposals"]
+    ask(lab, "replication_policy", THREE, nights=1)
+    assert proposal["nodes"] == nodes_of(lab) == ["pve1", "pve3"]

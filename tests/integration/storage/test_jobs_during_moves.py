@@ -295,3 +295,10 @@ def test_the_pause_of_a_killed_task_does_not_strand_the_guest(module, options):
     assert is_paused(lab)
     succeeds(lab, module, **options)
     assert lab.cluster.guest(100).node == "pve2" and not is_paused(lab)
+
+
+def test_a_migration_does_not_wait_for_a_job_whose_pause_it_may_not_end():
+    lab = killed_between_the_disks()
+    lab.advance(7200)
+    succeeds(lab, "migrate", guest="100", target="pve2", features=["migrate", "sync"], shells=False)
+    assert lab.cluster.guest(100).node == "pve2"

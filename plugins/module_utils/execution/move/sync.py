@@ -107,8 +107,8 @@ def has_synced(session: Session, job: ReplicationJob) -> bool:
             job=job.id,
             node=job.source,
         )
-    # Nothing was requested of a job that was running, so no later run is awaited.
-    return not seen.running and (job.running or seen.last_sync > job.last_sync)
+    # Nothing was requested of a job that was running, and a paused one never runs.
+    return not seen.running and (job.running or seen.disabled or seen.last_sync > job.last_sync)
 
 
 def not_synced_finding(facts: MoveFacts, job: ReplicationJob, refusal: PermissionDenied) -> Finding:

@@ -93,14 +93,22 @@ class PolicyRules:
         copies = {}
         for plan in (plan for plan in plans if plan.guest.sid in self._managed and plan.replicas):
             now = self._copies(plan)
-            if not self.creates or plan.guest.vmid in foreseen:
+            if not self.creates:
                 now = Copies(now.node, now.wanted, complete=now.wanted, working=now.wanted)
+            elif plan.guest.vmid in foreseen:
+                made = frozenset(node for node in now.wanted if node in now.complete or plan.online(node))
+                now = Copies(now.node, now.wanted, complete=made, working=made, kept=now.kept)
             elif not plan.wait_before_removal and not plan.migrating:
                 now = replace(now, complete=now.complete & now.wanted)
-            if now.wanted:
+            if now.wanted and not self._must_stay_without_rule(plan, now):
                 copies[plan.guest.sid] = now
         members = self.plans[0].nodes if self.plans else ()
         return plan_replica_ha_rules(copies, ha.resources, ha.rules, members, self._starts if self.creates else None)
+
+    def _must_stay_without_rule(self, plan: GuestPlan, now: Copies) -> bool:
+        """After a failover, a first rule would leave out the dead node, which is all the failover that there is."""
+        has_only_dead_targets = bool(now.kept) and not now.complete and not any(map(plan.online, now.kept))
+        return has_only_dead_targets and plan.guest.sid not in self._ours
 
     def _copies(self, plan: GuestPlan) -> Copies:
         """Return where a guest's data is, by the states of its jobs, and before a removal by their verdicts."""

@@ -161,7 +161,7 @@ class _Order:
         local = [target for target in targets if not target.shared]
         if local:
             kept = self._jobs_to_keep_on(local)
-            if self.working and not kept & self.working:
+            if self.working - kept and not kept & self.sound:
                 kept |= self._replicate_to_a_successor()
             if self.local:
                 # Only a job that runs copies the moved disks, and deletes the old ones from its replica.
