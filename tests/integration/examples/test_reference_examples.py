@@ -33,7 +33,14 @@ REPLICATED: dict[int, Any] = {
     for vmid, node, name in ((100, "pve1", "web"), (101, "pve2", "web"), (103, "pve1", "db"))
 }
 LOST = {150: {"node": "pve1", "disk": "tank:1G", "running": False}}
-OTHERWISE = {"offsite_restore": LOST, "failover_drill": REPLICATED, "migrate": LVM, "move_disk": RAW}
+PROXY = {210: {"node": "pve2", "name": "proxy", "memory": "1G", "disk": "nfs:1G"}}
+OTHERWISE = {
+    "offsite_restore": LOST,
+    "failover_drill": REPLICATED,
+    "migrate": LVM,
+    "move_disk": RAW,
+    "guest_layout": PROXY,
+}
 """Guests that are otherwise for the examples of a module."""
 
 BEFORE: dict[str, str] = {
