@@ -153,3 +153,26 @@ def test_a_successor_that_has_lost_its_copy_gets_one_before_the_good_replica_goe
     with failing(lab, {"task": "replicate", "phase": "disks", "effect": {"fail": "out of space"}}):
         fails(lab, "guest_layout", guest="100", storage="fast", replicas=["pve3"])
     assert "vm-100-disk-0" in sh(lab, "pve2", "zfs list -H -o name")
+
+
+FAST = many.STORAGES["fast"] | {"nodes": ["pve1", "pve3", "pve4"]}
+
+
+@pytest.mark.parametrize("replicas", [["pve3", "pve4"], ["pve3"]], ids=["wanted", "unwanted"])
+def test_a_job_that_has_run_is_the_successor_and_no_first_copy_fills_the_old_pool(replicas):
+    tank = many.STORAGES["tank"] | {"per_node": {"pve3": {"size": "5G"}}}
+    guest = VM | {"disk": {"storage": "tank", "size": "10G", "used": "10G"}, "replicate": ["pve2", "pve4"]}
+    lab = many.cluster({100: guest}, nodes=4, tank=tank, fast=FAST)
+    lab.post("/nodes/pve1/qemu/100/config", {"scsi1": "tank:1"})
+    lab.advance(5)
+    succeeds(lab, "guest_layout", guest="100", storage="fast", replicas=replicas)
+    assert sorted(target for target, _state in job_states(lab).values()) == replicas
+
+
+def test_the_good_replica_also_stays_if_the_only_successor_is_an_unwanted_one_without_a_copy():
+    tank = many.STORAGES["tank"] | {"nodes": ["pve1", "pve2", "pve4"]}
+    lab = many.cluster({100: VM | {"disk": "tank:1G", "replicate": ["pve2", "pve4"]}}, nodes=4, tank=tank, fast=FAST)
+    sh(lab, "pve4", "zfs destroy -r tank/vm-100-disk-0")
+    with failing(lab, {"task": "replicate", "phase": "disks", "effect": {"fail": "out of space"}}):
+        fails(lab, "guest_layout", guest="100", storage="fast", replicas=["pve3"])
+    assert "vm-100-disk-0" in sh(lab, "pve2", "zfs list -H -o name")

@@ -9,6 +9,7 @@ import pytest
 from tests.helpers import drift_case
 from tests.helpers.by_token import failing, fails, succeeds, task
 from tests.helpers.client import Lab
+from tests.helpers.failover import runs_after_failure
 from tests.helpers.recovery_case import bring_back, job_states, kill, running
 from tests.helpers.wire import scratch
 
@@ -251,12 +252,32 @@ def test_a_replica_that_is_added_after_a_failover_joins_the_rule_at_once():
     assert sorted(rule["nodes"].split(",")) == list(THREE)
 
 
-def test_a_first_rule_does_not_leave_out_the_node_that_has_just_failed():
-    storages = {"tank": {"type": "zfspool", "pool": "tank", "nodes": ["pve1", "pve2"]}}
-    lab = kill(cluster({100: VM | {"replicate": ["pve2"]}}, nodes=THREE, storages=storages), seconds=600)
-    ask(lab, "replication_policy", ["pve1", "pve2"], nights=1)
+def after_a_failover(*replicas, rules=None):
+    lab = cluster({100: VM | {"replicate": [*replicas]}}, rules)
+    assert runs_after_failure(lab, 100, "pve2")
+    return lab
+
+
+@pytest.mark.parametrize("way", ["replication_policy", "apply"])
+@pytest.mark.parametrize("nodes", [THREE[:2], THREE], ids=["two", "three"])
+def test_a_first_rule_names_the_node_that_has_just_failed_and_no_empty_one(way, nodes):
+    lab = after_a_failover(*nodes[1:])
+    ask(lab, way, nodes, nights=1)
     bring_back(lab, seconds=2400)
-    assert running(kill(lab, "pve2", seconds=900)) == [(100, "pve1")]
+    assert nodes_of(lab) == nodes
+    assert runs_after_failure(lab, 100, "pve4")
+
+
+def test_a_users_rule_that_allows_an_empty_node_is_also_named_after_a_failover():
+    lab = after_a_failover("pve2", rules={"mine": ours(100, nodes=THREE)})
+    (found,) = ask(lab, "replication_policy", THREE[:2], nights=1)["ha"]["contradictions"]
+    assert "lets vm:100 start on pve3" in found["why"]
+
+
+def test_a_replica_stays_in_the_rule_while_its_successor_is_offline():
+    lab = kill(cluster({100: VM | {"replicate": ["pve2"]}}), "pve3", seconds=120)
+    assert not ask(lab, "replication_policy", ["pve1", "pve3"], nights=1).get("failed")
+    assert nodes_of(lab) == ["pve1", "pve2"]
 
 
 def test_check_mode_does_not_foresee_a_copy_on_an_offline_node():

@@ -302,3 +302,13 @@ def test_a_migration_does_not_wait_for_a_job_whose_pause_it_may_not_end():
     lab.advance(7200)
     succeeds(lab, "migrate", guest="100", target="pve2", features=["migrate", "sync"], shells=False)
     assert lab.cluster.guest(100).node == "pve2"
+
+
+def test_a_run_that_the_user_has_asked_for_is_not_skipped_because_of_a_pause():
+    lab = killed_between_the_disks()
+    lab.advance(7200)
+    result = task(
+        lab, "migrate", guest="100", target="pve2", sync_first=True, features=["migrate", "sync"], shells=False
+    )
+    assert result["failed"] and "is disabled" in result["msg"]
+    assert lab.cluster.guest(100).node == "pve1"

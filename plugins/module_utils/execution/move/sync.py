@@ -12,6 +12,7 @@ from collections.abc import Collection, Iterable
 from ...api import read
 from ...api.errors import (
     ApiError,
+    Conflict,
     Locked,
     Lost,
     NotFound,
@@ -92,11 +93,13 @@ def request_sync(session: Session, job: ReplicationJob) -> None:
             run_soon(session, job)
 
 
-def has_synced(session: Session, job: ReplicationJob) -> bool:
+def has_synced(session: Session, job: ReplicationJob, *, required: bool = False) -> bool:
     """Return whether the run that :func:`request_sync` asked for has ended.
 
     :param job: the job as it was before the request.
+    :param required: whether the user has asked for the run. Otherwise nobody waits for a job that is disabled.
     :raises TaskFailed: the run failed.
+    :raises Conflict: the run is required, and its job is disabled.
     """
     seen = parse_replication_job(session.get(f"/nodes/{job.source}/replication/{job.id}/status"))
     if not seen.running and seen.last_sync <= job.last_sync and seen.fail_count > job.fail_count:
@@ -107,8 +110,18 @@ def has_synced(session: Session, job: ReplicationJob) -> bool:
             job=job.id,
             node=job.source,
         )
-    # Nothing was requested of a job that was running, and a paused one never runs.
-    return not seen.running and (job.running or seen.disabled or seen.last_sync > job.last_sync)
+    if seen.running:
+        return False
+    # Nothing was requested of a job that was running, so no later run is awaited.
+    has_run = job.running or seen.last_sync > job.last_sync
+    if required and seen.disabled and not has_run:
+        raise Conflict(
+            f"Replication job {job.id} is disabled, so it cannot run before the migration. The guest was not migrated."
+            " Enable the job, or leave out sync_first.",
+            job=job.id,
+            node=job.source,
+        )
+    return has_run or seen.disabled
 
 
 def not_synced_finding(facts: MoveFacts, job: ReplicationJob, refusal: PermissionDenied) -> Finding:

@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 
@@ -77,43 +77,40 @@ class PolicyRules:
 
     def write(self, plans: Iterable[GuestPlan]) -> None:
         """Give these guests the rules that their copies allow now."""
-        if self.creates and (written := write_rules(self.session, self._judge(plans, self._now), self._now)):
+        if self.creates and (written := write_rules(self.session, self._judge(plans, self._now, {}), self._now)):
             self._now = read_ha(self.session)
             in_use = {rule.id for rule in self._now.rules if rule.sids}
             self.made = [name for name in dict.fromkeys([*self.made, *written]) if name in in_use]
 
-    def compared_with_start(self, plans: Iterable[GuestPlan], foreseen: Collection[int] = ()) -> HaJudgement:
+    def compared_with_start(self, plans: Iterable[GuestPlan], foreseen: Mapping[int, Collection[str]]) -> HaJudgement:
         """Return how the rules before the run differ from those that these guests need.
 
-        :param foreseen: the guests whose first copies count as made. For rules that are only proposed, all do.
+        :param foreseen: by VMID, the only nodes that will have a copy. For rules that are only proposed, all do.
         """
         return self._judge(plans, self.start, foreseen)
 
-    def _judge(self, plans: Iterable[GuestPlan], ha: HaSettings, foreseen: Collection[int] = ()) -> HaJudgement:
+    def _judge(
+        self, plans: Iterable[GuestPlan], ha: HaSettings, foreseen: Mapping[int, Collection[str]]
+    ) -> HaJudgement:
         copies = {}
         for plan in (plan for plan in plans if plan.guest.sid in self._managed and plan.replicas):
             now = self._copies(plan)
-            if not self.creates:
-                now = Copies(now.node, now.wanted, complete=now.wanted, working=now.wanted)
-            elif plan.guest.vmid in foreseen:
-                made = frozenset(node for node in now.wanted if node in now.complete or plan.online(node))
-                now = Copies(now.node, now.wanted, complete=made, working=made, kept=now.kept)
+            if not self.creates or plan.guest.vmid in foreseen:
+                made = frozenset(foreseen[plan.guest.vmid]) if self.creates else now.wanted
+                now = replace(now, complete=made, working=made)
             elif not plan.wait_before_removal and not plan.migrating:
                 now = replace(now, complete=now.complete & now.wanted)
-            if now.wanted and not self._must_stay_without_rule(plan, now):
+            if now.wanted:
                 copies[plan.guest.sid] = now
         members = self.plans[0].nodes if self.plans else ()
         return plan_replica_ha_rules(copies, ha.resources, ha.rules, members, self._starts if self.creates else None)
 
-    def _must_stay_without_rule(self, plan: GuestPlan, now: Copies) -> bool:
-        """After a failover, a first rule would leave out the dead node, which is all the failover that there is."""
-        has_only_dead_targets = bool(now.kept) and not now.complete and not any(map(plan.online, now.kept))
-        return has_only_dead_targets and plan.guest.sid not in self._ours
-
     def _copies(self, plan: GuestPlan) -> Copies:
         """Return where a guest's data is, by the states of its jobs, and before a removal by their verdicts."""
         states = {job.id: self._states[job.id] for job in plan.wanted if job.id in self._states}
-        copies = Copies.of(plan.guest.node, {**plan.before, **states}.values(), plan.jobs_afterwards)
+        # No guest has come from the target of a job that this run creates.
+        offline = [job.target for job in plan.before.values() if not plan.online(job.target)]
+        copies = Copies.of(plan.guest.node, {**plan.before, **states}.values(), plan.jobs_afterwards, offline)
         if plan.removed:
             return replace(copies, working=frozenset(job.target for job in plan.kept if plan.usable(job)))
         return copies

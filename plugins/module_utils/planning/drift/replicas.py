@@ -226,7 +226,7 @@ def ha_judgement(found: FoundCluster, vmids: Iterable[int]) -> HaJudgement:
     copies = {}
     for guest in filter(None, map(state.guest, vmids)):
         if jobs := found.jobs_of(guest):
-            copies[guest.sid] = Copies.of(found.replica_node(guest), jobs, jobs)
+            copies[guest.sid] = Copies.of(found.replica_node(guest), jobs, jobs, state.offline)
     members = [node.name for node in state.nodes]
     return plan_replica_ha_rules(copies, state.ha_resources, state.ha_rules, members, state)
 

@@ -162,7 +162,7 @@ class _Order:
         if local:
             kept = self._jobs_to_keep_on(local)
             if self.working - kept and not kept & self.sound:
-                kept |= self._replicate_to_a_successor()
+                kept |= self._replicate_to_a_successor(kept)
             if self.local:
                 # Only a job that runs copies the moved disks, and deletes the old ones from its replica.
                 self._replicate((kept & self.disabled) - self.resting)
@@ -237,15 +237,20 @@ class _Order:
         wanted = self.jobs & self.layout.holders
         return wanted if wanted & self.sound else wanted | (able & self.working)
 
-    def _replicate_to_a_successor(self) -> set[str]:
-        """Copy the present disks to a wanted node, because the working replicas have to go before the move."""
-        names = sorted(self.layout.holders - {self.node}) if self.layout.replicas else []
+    def _replicate_to_a_successor(self, kept: set[str]) -> set[str]:
+        """Copy the present disks to one node that keeps its job, because the working replicas go before the move.
+
+        A job that has run needs only the changes, so it comes before a first copy.
+        """
+        wanted = sorted(self.layout.holders - {self.node}) if self.layout.replicas else []
         storages = [*self.local, *self.targets]
         able = [
-            name for name in names if all(item.on(name) and item.type == ZFS for item in storages if not item.shared)
+            name for name in wanted if all(item.on(name) and item.type == ZFS for item in storages if not item.shared)
         ]
-        self._replicate(able[:1])
-        return set(able[:1])
+        running = [name for name in (*wanted, *sorted(kept)) if name in kept & self.working]
+        chosen = (running or able)[:1]
+        self._replicate(chosen)
+        return set(chosen)
 
     def _leave_shared(self) -> None:
         """Jobs of such a guest copy nothing, but Proxmox VE only lets it migrate live to their targets."""

@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from ...model.ha.ha_config import HaRule
 from ...model.replication.jobs import ReplicationJob
+from ...model.verdicts.replica import has_failed_over
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,6 +21,7 @@ class Copies:
     :ivar working: those of them whose job is known to keep it current.
     :ivar coming: the nodes whose first copy is on its way.
     :ivar kept: the wanted nodes that have a job already. After a failover, no job shows its copy until it has run.
+    :ivar failed: those of them that are dead, and from which the guest may have failed over.
     """
 
     node: str
@@ -28,9 +30,16 @@ class Copies:
     working: frozenset[str]
     coming: frozenset[str] = frozenset()
     kept: frozenset[str] = frozenset()
+    failed: frozenset[str] = frozenset()
 
     @classmethod
-    def of(cls, node: str, jobs: Iterable[ReplicationJob], staying: Collection[ReplicationJob]) -> Copies:
+    def of(
+        cls,
+        node: str,
+        jobs: Iterable[ReplicationJob],
+        staying: Collection[ReplicationJob],
+        offline: Collection[str] = (),
+    ) -> Copies:
         """Return what the states of a guest's jobs show. A job of unknown state may have a copy.
 
         :param staying: the jobs that the guest is to have, with their wanted settings.
@@ -41,7 +50,8 @@ class Copies:
         coming = frozenset(job.target for job in staying if not job.disabled) - complete
         wanted = frozenset(job.target for job in staying)
         kept = wanted.intersection(job.target for job in jobs)
-        return cls(node, wanted, complete, working=working, coming=coming, kept=kept)
+        failed = kept.intersection(job.target for job in jobs if has_failed_over(job, offline))
+        return cls(node, wanted, complete, working=working, coming=coming, kept=kept, failed=failed)
 
 
 class Failover(NamedTuple):
@@ -61,7 +71,7 @@ def plan_failover(copies: Copies, rule: HaRule | None, can_start: Callable[[str]
     staying = copies.complete if waits else copies.complete & copies.wanted
     may_go = copies.complete - staying
     if rule is None:
-        return Failover(frozenset({copies.node, *filter(can_start, staying)}), may_go)
+        return Failover(frozenset({copies.node, *filter(can_start, staying | copies.failed)}), may_go)
     named = frozenset(rule.nodes)
     staying |= named & copies.kept
     lacking = (staying & copies.working) - named
