@@ -68,6 +68,17 @@ def test_each_sample_has_the_marked_tests_and_one_of_each_real_program(monkeypat
         assert len(dropped.intersection(sweep)) == 6
 
 
+def test_tests_that_share_a_lab_are_left_out_together(monkeypatch):
+    lab = {"lab": [SimpleNamespace(scope="module", func=lambda: None)]}
+    files = [[Item(f"tests/integration/drain/test_{file}.py::test_{name}") for name in "abc"] for file in range(8)]
+    items = [item for tests in files for item in tests]
+    for item in items:
+        item._fixtureinfo.name2fixturedefs = lab
+    monkeypatch.setenv("SAMPLE", "commit")
+    dropped = left_out(items)
+    assert sorted(len(dropped.intersection(tests)) for tests in files) == [0, 0, 3, 3, 3, 3, 3, 3]
+
+
 def test_a_feature_outside_the_core_has_a_smaller_sample(monkeypatch):
     monkeypatch.setenv("SAMPLE", "commit")
     core = [Item(f"tests/integration/drain/test_a.py::test_{number}") for number in range(16)]

@@ -131,7 +131,6 @@ def resumed(work, row, option):
 
 
 @pytest.mark.many_cases
-@pytest.mark.always
 @pytest.mark.parametrize(
     ("work", "row"), [pytest.param(work, row, id=f"{work}-{row.name}") for row in ROWS for work in row.works]
 )

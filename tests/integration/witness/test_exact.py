@@ -11,6 +11,7 @@ import pytest
 from tests.integration.witness.changes import changes, summary
 from tests.integration.witness.events import PRINTED, REQUEST, RESULT, SSH, TASK, Event
 from tools.area import CHECKOUT
+from tools.sample import sample
 
 RUN = [
     Event(0, "migrate", TASK, "{}"),
@@ -92,8 +93,9 @@ PLANTED = {
 
 @pytest.mark.long
 @pytest.mark.always
-@pytest.mark.parametrize(("file", "old", "new", "shown"), PLANTED.values(), ids=PLANTED)
-def test_a_planted_change_is_shown(tmp_path, file, old, new, shown):
+@pytest.mark.parametrize("name", sample(PLANTED, 1))
+def test_a_planted_change_is_shown(tmp_path, name):
+    file, old, new, shown = PLANTED[name]
     for part in ("meta", "playbooks", "plugins", "roles", "tests/helpers"):
         shutil.copytree(CHECKOUT / part, tmp_path / part)
     shutil.copy(CHECKOUT / "galaxy.yml", tmp_path)
