@@ -262,7 +262,7 @@ def after_a_failover(*replicas, rules=None):
 @pytest.mark.parametrize("nodes", [THREE[:2], THREE], ids=["two", "three"])
 def test_a_first_rule_names_the_node_that_has_just_failed_and_no_empty_one(way, nodes):
     lab = after_a_failover(*nodes[1:])
-    ask(lab, way, nodes, nights=1)
+    assert not ask(lab, way, nodes, nights=1).get("failed")
     bring_back(lab, seconds=2400)
     assert nodes_of(lab) == nodes
     assert runs_after_failure(lab, 100, "pve4")

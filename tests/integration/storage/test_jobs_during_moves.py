@@ -4,6 +4,7 @@
 
 import itertools
 from functools import partial
+from unittest import mock
 
 import pytest
 
@@ -13,6 +14,7 @@ from tests.helpers.by_token import sh, succeeds, task
 from tests.helpers.drift_case import exported
 from tests.helpers.wire import scratch
 from tests.integration.drift.apply_case import applied
+from tests.integration.layout import many
 from tests.integration.storage.replicated_case import (
     BLIND,
     CONTAINER,
@@ -312,3 +314,23 @@ def test_a_run_that_the_user_has_asked_for_is_not_skipped_because_of_a_pause():
     )
     assert result["failed"] and "is disabled" in result["msg"]
     assert lab.cluster.guest(100).node == "pve1"
+
+
+def test_after_a_failed_run_the_job_to_the_next_target_runs_first():
+    lab = many.cluster({100: {"node": "pve1", "memory": "1G", "disk": "tank:1G", "replicate": ["pve2", "pve3"]}})
+    lab.cluster.faults.add({"task": "replicate", "phase": "disks", "count": 1, "effect": {"fail": "out of space"}})
+    request, syncs = lab.request, []
+
+    def last_sync():
+        return lab.get("/nodes/pve1/replication/100-1/status")["last_sync"]
+
+    def watching(method, path, *rest, **more):
+        if method == "POST" and path.endswith("/migrate"):
+            syncs.append(last_sync())
+        return request(method, path, *rest, **more)
+
+    before = last_sync()
+    with mock.patch.object(lab, "request", watching):
+        succeeds(lab, "migrate", guest="100-105", target=["pve2", "pve3"], sync_first=True)
+    assert lab.cluster.guest(100).node == "pve3"
+    assert min(syncs) > before

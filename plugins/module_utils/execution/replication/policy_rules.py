@@ -69,7 +69,7 @@ class PolicyRules:
         found = {}
         for plan in (plan for plan in plans if plan.guest.sid in self._ruled and plan.online(plan.guest.node)):
             copies, rule = self._copies(plan), self._ours.get(plan.guest.sid)
-            named = copies.kept.intersection(rule.nodes if rule is not None else ())
+            named = copies.kept.intersection(rule.nodes if rule is not None else copies.failed)
             jobs = [job for job in plan.jobs_afterwards if job.target in copies.coming - named]
             if jobs and not copies.complete and not any(map(plan.online, named)):
                 found[plan.guest.vmid] = jobs
