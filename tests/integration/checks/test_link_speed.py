@@ -24,6 +24,7 @@ def slow(guests):
     return cluster(guests, NAS, node_defaults={"link_speed": "1Gbit", "release": "9.1", "upgrade": "9.2"})
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize("told", [{"shell": True}, {"shell": False, "link_mbit": 1000}])
 def test_the_planned_time_is_near_the_real_one(told):
     result = run(slow({100: LARGE, 101: LARGE}), "drain", node="pve1", **told)

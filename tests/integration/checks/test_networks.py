@@ -165,6 +165,7 @@ def test_a_fabric_is_evidence():
     assert about_networks(succeeds(lab, "migrate", guest="100", target=["pve2"], shells=False)["findings"]) == []
 
 
+@pytest.mark.many_cases
 def test_an_unsure_address_is_tried_and_a_move_that_has_worked_is_evidence():
     lab = start(ADDRESSES["loopback"], faults=[NO_REPORT])
     assert about_networks(move(lab, 200, shells=False)["findings"])[0] == ("network-no-address", "warn")

@@ -104,6 +104,7 @@ def test_guests_that_fit_on_no_node_together_need_consent():
     assert set(nodes(lab)) == {"pve2", "pve3"}
 
 
+@pytest.mark.many_cases
 def test_a_guest_that_is_shut_down_holds_nobody_back():
     lab = start({100: FIREWALL, 101: APP | {"usb0": "host=0529:0001"}})
     assert "network-split" in fails(lab, "drain", node="pve1", pinned="skip")

@@ -76,6 +76,7 @@ def test_a_drain_gives_reserved_huge_pages_to_no_other_guest(shells, third, fits
     assert len(lab.cluster.nodes["pve2"].running) == 3 * fits
 
 
+@pytest.mark.many_cases
 def test_an_upgrade_migrates_vms_with_huge_pages_live():
     nodes = ("pve1", "pve2", "pve3")
     guests = {vmid: HUGE | {"node": node} for vmid, node in enumerate(nodes, 100)}

@@ -37,6 +37,7 @@ def test_the_vm_goes_home(lab, module, options):
     assert is_home(lab)
 
 
+@pytest.mark.many_cases
 def test_an_upgrade_goes_through(lab):
     with connected(lab):
         job = Job(lab, nodes=["pve2"], restart_only=True).run()

@@ -113,6 +113,7 @@ def test_a_vm_that_is_off_minutes_after_its_move_was_not_killed_by_it(after_s, s
         assert sum("powered itself off" in text for text in result["warnings"]) == 2
 
 
+@pytest.mark.many_cases
 def test_such_a_vm_stops_an_upgrade_like_one_that_never_moved():
     lab = cluster({100: {"node": "pve1", "disk": "nas:1G"}}, NAS, node_defaults={"release": "9.1", "upgrade": "9.2"})
     powers_off(lab, 100, "pve2", 200)

@@ -60,6 +60,7 @@ def test_a_node_whose_only_guest_was_just_shut_down_gets_no_guests():
     assert places(lab)[101] == "pve3"
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize(("node", "is_drained"), [("pve1", False), ("pve3", True)])
 def test_a_guest_that_was_shut_down_is_only_back_on_its_node(node, is_drained):
     lab = start({100: RENDER, 101: {"node": "pve1"}})
@@ -78,6 +79,7 @@ def test_guests_that_were_shut_down_end_no_drain_alone():
     assert out_of_service(lab) == {"pve1": True}
 
 
+@pytest.mark.many_cases
 def test_status_lists_blocking_work_first_and_its_other_command_ends_a_drain_for_good(monkeypatch):
     lab = start({100: {"node": "pve1"}, 101: {"node": "pve2"}, 102: {"node": "pve2"}})
     succeeds(lab, "drain", node="pve1", to=["pve3"])

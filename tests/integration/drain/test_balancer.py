@@ -39,12 +39,14 @@ def reboots(lab):
     return [item for item in tasks(lab, "qmshutdown", "qmstop") if item.id == "100"]
 
 
+@pytest.mark.many_cases
 def test_a_drain_with_the_mode_pauses_it_beside_a_slow_copy():
     lab = cluster(SLOW_COPY)
     assert role(lab, "drained", maintenance=True)["warnings"] == []
     assert reboots(lab) == [] and len(tasks(lab, "vzshutdown")) == 1 and is_balanced(lab)
 
 
+@pytest.mark.many_cases
 def test_a_return_pauses_it_without_borrowed_failback():
     lab = cluster(SLOW_STARTS)
     role(lab, "drained", maintenance=True, pinned="auto")
@@ -53,6 +55,7 @@ def test_a_return_pauses_it_without_borrowed_failback():
     assert succeeds(lab, "status_info")["work"] == []
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize("state", ["drained", "returned"])
 def test_a_failed_task_resumes_it(state):
     lab = cluster(SLOW_COPY)
@@ -107,6 +110,7 @@ def test_a_failed_write_of_the_pause_fails_no_drain():
     assert not result.get("failed") and any("cannot be paused" in text for text in result["warnings"])
 
 
+@pytest.mark.many_cases
 def test_a_recovery_that_keeps_no_data_prolongs_no_pause():
     lab = cluster({140: {"node": "pve4", "ha": False}}, nodes=["pve1", "pve2", "pve3", "pve4"])
     kill(lab, "pve4", seconds=400)
@@ -163,6 +167,7 @@ def test_a_guest_that_cannot_be_checked_keeps_it_paused(path):
     assert not role(lab, "returned").get("failed") and is_balanced(lab)
 
 
+@pytest.mark.many_cases
 def test_a_failed_return_with_borrowed_failback_keeps_it_paused():
     lab = containers_that_prefer_the_node()
     role(lab, "drained", pinned="auto", require_empty=True, max_down={"dns": 1})
@@ -202,6 +207,7 @@ def test_the_end_of_the_mode_after_a_partial_return_spares_guests_that_cannot_st
     assert not is_balanced(lab) and {200, 201} <= places(lab).keys()
 
 
+@pytest.mark.many_cases
 def test_an_end_of_the_mode_that_does_not_wait_reboots_no_vm_that_stays_away():
     lab = cluster({200: PAIR[200] | {"tags": ["dns"]}}, PREFERENCE)
     role(lab, "drained", maintenance=False, pinned="auto", require_empty=True, max_down={"dns": 1})

@@ -389,6 +389,7 @@ def test_a_torn_last_line_of_the_journal_is_no_obstacle(lab: Lab, journal: Path)
         drain(lab, journal)
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize("place", ["cluster", "file"])
 def test_a_second_run_is_told_who_is_at_work(lab: Lab, journal: Path, place: str) -> None:
     second = session(lab)

@@ -170,6 +170,7 @@ def test_migrate_without_a_timeout_ends_too(guest):
     type_printed_command(lab, " ".join(dict.fromkeys(PRINTED.findall(result["msg"]))))
 
 
+@pytest.mark.many_cases
 def test_so_does_the_wait_of_a_disk_move_for_its_turn():
     lab = stuck_in_maintenance()
     session = session_of(lab)
@@ -196,6 +197,7 @@ def test_a_console_and_routine_work_do_not_keep_the_run_waiting():
     times_out(lab, "drain", node="pve1", hours=2.5)
 
 
+@pytest.mark.many_cases
 def test_attempts_that_fail_late_do_not_keep_the_run_waiting():
     slow = VM | {"disk": "local-zfs:8G"}
     lab = stuck_in_maintenance({100: slow}, NO_KEY | {"phase": "memory"}, datacenter={"bwlimit": "migration=8192"})
@@ -266,6 +268,7 @@ def nightly_replica(last_sync):
     return start({100: VM | {"disk": disk, "replicate": {"pve2": job}}}, start="2026-11-23 06:00:00")
 
 
+@pytest.mark.many_cases
 def test_a_slow_replication_is_waited_for():
     lab = nightly_replica("7h30m")
     began = lab.now

@@ -41,6 +41,7 @@ def record_text(lab):
     return lab.get("/pools", {"poolid": "pve-mobility"})[0]["comment"]
 
 
+@pytest.mark.many_cases
 def test_each_guest_takes_its_way_and_returns_as_it_was():
     lab = start(EACH_WAY)
     before = hardware(lab)

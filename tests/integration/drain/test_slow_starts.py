@@ -56,6 +56,7 @@ def test_the_second_drain_knows_the_fixed_cost_of_a_move(lab, tmp_path):
     assert second["plan"]["seconds"] == pytest.approx(second["duration_s"], rel=0.25)
 
 
+@pytest.mark.many_cases
 def test_moves_of_earlier_guests_with_the_same_ids_say_nothing_about_the_fixed_cost(lab, tmp_path):
     first = drain(lab, "pve1", tmp_path, Report())
     for vmid in range(100, 110):

@@ -53,6 +53,7 @@ def test_work_on_another_cluster_is_not_resumed(lab: Lab, twin: Lab, tmp_path: P
     refused(twin, tmp_path / "a")
 
 
+@pytest.mark.many_cases
 def test_guests_stopped_on_another_cluster_are_not_started(lab: Lab, twin: Lab, tmp_path: Path) -> None:
     drain(lab, tmp_path / "a", pinned="stop")
     refused(twin, tmp_path / "a", restore=True)

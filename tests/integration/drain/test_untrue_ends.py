@@ -86,6 +86,7 @@ def test_giving_a_drain_up_fails_if_a_guest_stays_off():
     assert not has_work(lab)
 
 
+@pytest.mark.many_cases
 def test_an_upgrade_is_not_given_up_at_the_cost_of_backups():
     lab = cluster({100: DB}, backup_jobs=BOUND)
     with connected(lab):

@@ -27,6 +27,7 @@ def moved(lab):
     return [vmid for vmid, node in places(lab).items() if node != "pve1" and vmid in VMIDS]
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize(("module", "options"), [DRAIN, MIGRATE])
 @pytest.mark.parametrize("ha", [False, True])
 def test_the_second_death_ends_all_live_moves(start, module, options, ha):
@@ -45,6 +46,7 @@ def test_the_second_death_ends_all_live_moves(start, module, options, ha):
     assert all(runs(lab, vmid) for vmid in dead), "the printed commands start them, or HA has"
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize("ha", [False, True])
 def test_the_result_of_a_drain_lists_the_dead_apart_from_those_that_stayed(start, ha):
     lab = cluster(start, ha, **{"200": VM | {"type": "ct", "name": "dns"}})
@@ -112,6 +114,7 @@ def test_a_single_move_fails_and_so_does_following_it(start, ha):
     assert row["state"] == "failed" and "the VM has died" in row["msg"]
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize(("module", "options"), [DRAIN, MIGRATE])
 def test_a_vm_that_dies_later_and_is_restarted_by_ha_is_a_failure(start, module, options):
     lab = cluster(start, ha=True)
@@ -122,6 +125,7 @@ def test_a_vm_that_dies_later_and_is_restarted_by_ha_is_a_failure(start, module,
     assert runs(lab, vmid)
 
 
+@pytest.mark.many_cases
 def test_a_restart_by_a_person_is_no_death(start):
     lab = cluster(start, ha=True)
 

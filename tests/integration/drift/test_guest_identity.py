@@ -80,6 +80,7 @@ def test_an_upgrade_that_begins_during_a_drain_knows_the_home():
     assert world.node_of(lab, 100) == "pve1"
 
 
+@pytest.mark.many_cases
 def test_a_waiting_canary_blocks_only_the_guests_that_it_has_moved():
     lab = cluster({100: VM, 101: VM | {"node": "pve2"}}, NAS)
     upgrade(lab, "pve1", "pve2", max_nodes=1, homing="end", order=["pve1", "pve2"])

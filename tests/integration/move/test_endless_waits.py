@@ -137,6 +137,7 @@ def die_of_signal(_steps, _signal):
     raise simpy.Interrupt(Signal.KILL)
 
 
+@pytest.mark.many_cases
 def test_a_lock_that_the_cancelled_task_leaves_ends_with_the_printed_commands():
     with cluster({200: CT}, within_s=HOUR) as lab, hanging_copies(lab):
         with mock.patch.object(Steps, "_signal", die_of_signal):

@@ -109,6 +109,7 @@ def test_ten_forks_keep_budgets_rules_memory_and_space(seed):
     assert len(results) - len(refusals) >= 8
 
 
+@pytest.mark.many_cases
 def test_without_limits_the_moves_run_side_by_side():
     def seconds(forks):
         guests = {100 + n: {"node": SOURCES[n % 4], "memory": "8G", "disk": "ceph:8G", "ha": n < 8} for n in range(20)}

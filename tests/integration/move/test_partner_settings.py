@@ -170,6 +170,7 @@ def test_only_its_own_agent_shows_that_a_partner_has_booted(of_leader, of_partne
     assert (waited_s > 45) == (not of_partner), waited_s
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize("without", [LEADER, PARTNER])
 def test_each_has_its_own_failback_after_a_drain(without):
     lab = pair(rules={"home": prefers(f"vm:{LEADER}")})

@@ -156,6 +156,7 @@ def test_a_set_timeout_is_obeyed_and_a_later_run_waits(module, options):
     assert lab.cluster.guest(100).node == "pve2"
 
 
+@pytest.mark.many_cases
 def test_an_unset_timeout_also_grows_for_the_limit_of_the_datacenter():
     lab = in_large_steps(one_link_lab(SLOW, disks(50), datacenter={"bwlimit": "migration=10240"}))
     with scratch():
@@ -175,6 +176,7 @@ def test_an_unset_timeout_ends_a_copy_that_hangs(guest):
     assert 3600 < lab.now < 4200
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize("busy", BUSY)
 def test_a_busy_vm_gets_the_whole_rate_and_the_limit_stays_cheap(busy):
     guests = busy_guests(busy, 1)

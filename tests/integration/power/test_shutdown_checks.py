@@ -122,6 +122,7 @@ def test_the_plan_names_pending_changes_time_limits_and_a_budget_without_proof()
     assert [row["evidence"] for row in moved["findings"] if row["id"] == "ha-shutdown-limit"] == [{"limit_s": 600}]
 
 
+@pytest.mark.many_cases
 def test_the_gateway_reboots_with_its_node_once_it_has_onboot():
     lab = start({100: OTHER_VENDOR | ROUTER, 101: OTHER_VENDOR}, NETWORK)
     assert offered(upgrade(lab).error) == ["connection-cut"]

@@ -129,6 +129,7 @@ def test_ha_is_not_asked_to_start_a_vm_whose_disk_is_being_moved(step):
     assert {task["status"] for task in tasks(lab, "qmstart", 106)} == {"OK"}
 
 
+@pytest.mark.many_cases
 def test_a_guest_is_not_started_when_the_end_of_its_task_frees_the_reboot():
     lab = start({106: WITH_DONGLE})
     assert not upgrade(lab, "allow_restarts", lambda: move_disk_of(lab, 106)).error
@@ -205,6 +206,7 @@ def test_guests_run_after_the_wait_has_timed_out_and_the_next_run_finishes(setti
     assert (hardware(lab), operator_state(lab)) == before
 
 
+@pytest.mark.many_cases
 def test_guests_run_while_a_resumed_upgrade_waits():
     lab = start({105: WITH_DONGLE})
 

@@ -41,6 +41,7 @@ def test_a_drain_offers_to_move_only_the_other_guests(start):
     assert "pve1" not in (places(lab)[100], places(lab)[200])
 
 
+@pytest.mark.many_cases
 def test_an_upgrade_offers_to_skip_the_node(start):
     lab = start()
     refusal = job(lab, pinned="fail").run().error

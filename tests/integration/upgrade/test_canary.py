@@ -72,6 +72,7 @@ def test_an_update_of_the_kernel_alone_leaves_the_way_back_open(start):
     run_as_printed(lab, command)
 
 
+@pytest.mark.many_cases
 def test_guests_that_must_be_apart_are_not_offered_together(start):
     lab = cluster(start, {100: GUESTS[100], 110: GUESTS[110] | {"ha": True}}, upgrade="9.2")
     rule = {"rule": "apart", "type": "resource-affinity", "affinity": "negative", "resources": "vm:100,vm:110"}

@@ -33,6 +33,7 @@ def test_the_next_node_waits_for_a_recovery_that_ends_within_settle_timeout(star
     assert booted_s_ago(lab, "pve1") - booted_s_ago(lab, "pve2") > RECOVERY_S
 
 
+@pytest.mark.many_cases
 def test_the_upgrade_stops_when_settle_timeout_is_over(start):
     lab = slowly_recovering(start)
     assert "Ceph" in job(lab, settle_timeout="5m").run().error
@@ -40,6 +41,7 @@ def test_the_upgrade_stops_when_settle_timeout_is_over(start):
     assert outdated(lab) == ["pve2"]
 
 
+@pytest.mark.many_cases
 def test_a_node_on_which_an_ha_managed_guest_stays_has_noout_during_its_reboot(start):
     lab = start(guests={120: VM | {"hostpci0": "0000:41:00.0", "ha": True}})
     before, while_rebooting = operator_state(lab), {}

@@ -72,6 +72,7 @@ def test_a_vm_that_could_not_return_live_is_not_shut_down_elsewhere():
     assert hardware(lab)[100][:2] == ("pve1", True)
 
 
+@pytest.mark.many_cases
 def test_a_visitor_is_not_shut_down_where_it_cannot_start():
     vm = {"disk": "nas:1G", "cloudinit": "nas", "cicustom": "user=local:snippets/init.yaml"}
     lab = start(

@@ -156,6 +156,7 @@ def test_a_shutdown_by_its_owner_lasts():
     assert ha_state(lab) == "stopped" and not works(lab, 100)
 
 
+@pytest.mark.many_cases
 def test_giving_up_before_the_installation_restores_everything():
     lab = cluster()
     before = settings(lab)
@@ -282,6 +283,7 @@ def test_a_node_in_the_maintenance_mode_of_its_operator_stays_in_it():
     assert not outdated(lab) and operator_state(lab)["maintenance"] == ["pve2"]
 
 
+@pytest.mark.many_cases
 def test_a_vm_that_ha_might_send_to_a_full_node_migrates_live_and_is_protected_during_the_installation():
     nodes = {"pve1": {}, "pve2": {"memory": "16G"}, "pve3": {}}
     lab = start({101: MAIL | {"memory_used": "24G"}}, ha=PREFERRED, nodes=nodes)
@@ -296,6 +298,7 @@ def test_a_vm_that_ha_might_send_to_a_full_node_migrates_live_and_is_protected_d
     assert hardware(lab)[101][:2] == ("pve1", True) and not tasks(lab, "qmshutdown", 101)
 
 
+@pytest.mark.many_cases
 def test_it_does_not_wait_behind_a_guest_with_order_0():
     lab = start({100: WITH_DONGLE | {"onboot": 1, "startup": "order=0,up=200"}, 101: WITH_DONGLE | {"ha": True}})
     assert not upgrade(lab).error
@@ -314,6 +317,7 @@ def test_ha_restarts_such_a_vm_if_it_dies_of_its_migration():
     assert tasks(lab, "qmstart", 101)[1]["starttime"] - died_at < 60
 
 
+@pytest.mark.many_cases
 def test_a_guest_that_ha_puts_on_the_node_during_its_step_does_not_lose_its_power():
     slow = WITH_DONGLE | {"onboot": 1, "shutdown": "170s"}
     lab = cluster(others={102: slow, 103: MAIL | {"node": "pve3", "memory": "1G"}})

@@ -160,6 +160,7 @@ def noting(calls, **more):
     return hooks | {"nodes": ["pve1"], "after": lambda _node: calls.append("after")} | more
 
 
+@pytest.mark.many_cases
 def test_they_surround_a_node_without_guests(start):
     calls = []
     done = job(empty_cluster(start), **noting(calls)).succeed()

@@ -146,6 +146,7 @@ def test_while_guests_move_home(start, earlier):
         assert places(lab) == {100: "pve1"}
 
 
+@pytest.mark.many_cases
 def test_noout_is_cleared_although_the_job_was_killed_as_soon_as_it_was_set(start):
     armed = []
 

@@ -107,6 +107,7 @@ def test_a_guest_that_ha_has_recovered_elsewhere_is_named_and_left_there(lab, wa
     assert (places(lab)[WEB] == "pve2") == (way_out == "migrate")
 
 
+@pytest.mark.many_cases
 @with_ha
 def test_guests_that_their_owners_migrate_do_not_count(lab):
     def migrate_twice():
@@ -128,17 +129,20 @@ def test_a_guest_that_its_owner_has_stopped_on_another_node_does_not_count(lab):
     assert places(lab) == {SLOW: "pve1"}
 
 
+@pytest.mark.many_cases
 def test_a_guest_that_fails_between_two_rounds_counts(lab):
     job = Job(lab, homing="each", before_step=before_step("begin_round", lambda: crash(lab), nth=2), **TWO)
     assert "101 web (stopped on pve2) ran before" in job.run().error
 
 
+@pytest.mark.many_cases
 def test_a_run_that_pauses_looks_too_and_forgets_its_guests_afterwards(lab):
     job = Job(lab, max_nodes=1, before_step=before_step("complete", lambda: crash(lab)), **TWO)
     assert "101 web (stopped on pve3) ran before" in job.run().error
     Job(lab, max_nodes=1, accept_checks=["guests"], **TWO).succeed()
 
 
+@pytest.mark.many_cases
 def test_what_fails_during_a_pause_does_not_count(lab):
     Job(lab, max_nodes=1, **TWO).succeed()
     crash(lab)

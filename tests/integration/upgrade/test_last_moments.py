@@ -70,6 +70,7 @@ def test_a_container_that_fails_its_command_after_the_move_stops_the_upgrade(sta
     assert "200 ct200 passed the health check before and does not now" in stopped.error and records(lab)
 
 
+@pytest.mark.many_cases
 def test_a_hook_before_the_drain_needs_none_after_it(start):
     lab, seen = start(**SMALL), []
     Job(lab, homing="end", before_drain=lambda _node, _guests: seen.append(places(lab)[100])).succeed()

@@ -65,6 +65,7 @@ def test_not_while_its_node_is_silent():
     assert [name for name, node in lab.cluster.nodes.items() if 100 in node.running] == ["pve1"]
 
 
+@pytest.mark.many_cases
 def test_only_after_its_migration():
     lab = interrupted(SHARED)
     lab.post("/nodes/pve1/qemu/100/migrate", {"target": "pve3", "online": 1, "bwlimit": 30_000})

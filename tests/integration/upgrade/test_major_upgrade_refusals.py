@@ -77,6 +77,7 @@ def test_the_module_stops_there_too():
     assert updates.packages(lab, "installed", major=True)["reboot"]
 
 
+@pytest.mark.many_cases
 def test_no_vm_with_jumbo_frames_leaves_an_early_8_for_9(start):
     network = {"eno1": {"mtu": 9000}, "vmbr0": {"ports": "eno1", "address": "10.0.0.1<n>/24", "mtu": 9000}}
     lab = eights(start, network=network, packages={"qemu-server": "8.4.1"}, updates={"qemu-server": "8.4.10"})

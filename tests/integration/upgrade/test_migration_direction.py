@@ -142,6 +142,7 @@ def test_a_stopped_upgrade_says_first_that_guests_cannot_leave(tmp_path: Path) -
     assert not refusals(lab)
 
 
+@pytest.mark.many_cases
 def test_guests_of_an_old_node_move_to_where_they_can_return_from(tmp_path: Path) -> None:
     lab = start(nodes={"pve1": {"version": OLD}, "pve2": {"version": NEW}, "pve3": {"version": "9.2.14"}, "pve4": {}})
     result = drain(lab, tmp_path / "journal")

@@ -66,6 +66,7 @@ def test_no_round_starts_after_a_node_has_come_back_worse(start, part):
     assert outdated(lab) == []
 
 
+@pytest.mark.many_cases
 def test_what_was_down_before_or_comes_up_late_stops_nothing(start):
     lab = cluster(start, down=["port:eno2", "link:1", "pool:tank"], down_after_boot=["path:3600a0980"])
     node = lab.cluster.nodes["pve1"]
@@ -93,6 +94,7 @@ def with_tagged_guest(start, network, **first):
     return start(nodes=CLUSTER["nodes"] | {"pve1": node | first}, guests=guests, ceph=None, ha=None)
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize("ifupdown2", [True, False])
 def test_the_bridge_of_a_vlan_tag_goes_with_the_boot_and_is_not_missed(start, ifupdown2):
     lab = with_tagged_guest(start, {})
@@ -125,6 +127,7 @@ def test_a_bridge_that_has_left_the_configuration_during_the_upgrade_is_missed(s
     assert "vmbr1 has 0 of its 1 port" in error
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize("disabled", [True, False])
 def test_only_the_pool_of_a_disabled_storage_need_not_be_imported_again(start, disabled):
     lab = cluster(start)
@@ -164,6 +167,7 @@ def test_no_restart_into_a_kernel_without_a_module(start, remedy):
     assert node.kernel == ("6.17.4-1-pve" if remedy == "pin" else "7.0.2-1-pve")
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize("options", [{}, {"check": True}, {"reboot": "never"}])
 def test_modules_without_headers_refuse_before_a_guest_leaves(start, options):
     lab = cluster(start, down=["dkms:r8125"])

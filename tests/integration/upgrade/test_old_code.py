@@ -107,6 +107,7 @@ def test_no_advice_restarts_containers_corosync_or_osds(start):
     )
 
 
+@pytest.mark.many_cases
 def test_microcode_that_a_boot_has_not_loaded_restarts_no_node(start):
     lab = cluster(start, {"libfoo": "2"}, packages={"needrestart": "3.6"}, down=["microcode"])
     assert (job(lab).succeed().report["outstanding"], restarted(lab)) == ([], [])

@@ -77,6 +77,7 @@ def test_the_headline_of_a_failed_run_says_where(start):
     assert job(lab).succeed().report["answer"].startswith("2 of 2 nodes done")
 
 
+@pytest.mark.many_cases
 def test_the_report_of_a_failed_run_does_not_say_that_nothing_was_changed(start):
     failing = job(start(), before=steps.refuse)
     failing.looked = failing.step("look")

@@ -130,6 +130,7 @@ def test_a_later_homing_undoes_what_the_upgrade_has_named():
     assert hardware(lab) == before
 
 
+@pytest.mark.many_cases
 def test_the_hooks_are_told_what_happens_to_each_guest():
     lab, told = start(EACH_WAY), {}
 

@@ -71,6 +71,7 @@ def test_two_nodes_that_are_left_need_not_be_able_to_spare_one(start):
     assert records(lab) == {}
 
 
+@pytest.mark.many_cases
 def test_a_node_that_is_only_off_is_not_left_out(start):
     lab = start(nodes=NODES, guests={100: VM}, ceph=None, ha=None)
     job(lab, max_nodes=3, last=["pve4"]).succeed()

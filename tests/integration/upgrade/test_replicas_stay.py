@@ -43,12 +43,14 @@ def holders(lab):
     return [node for node in lab.cluster.nodes if lab.cluster.storages.find("tank:subvol-100-disk-0", node)]
 
 
+@pytest.mark.many_cases
 def test_the_replica_is_put_back_with_its_settings(lab):
     assert not upgrade(lab).error
     assert lab.get("/nodes/pve3/tasks", {"vmid": 100, "typefilter": "vzmigrate"})
     assert (jobs(lab), holders(lab)) == ([("pve2", "*/7", 80)], ["pve1", "pve2"])
 
 
+@pytest.mark.many_cases
 def test_a_run_that_is_killed_between_the_two_jobs_is_finished(lab):
     def kill():
         if sum(line.startswith("local: 100-") for line in lab.cluster.fs.read("replication.cfg").splitlines()) == 2:

@@ -55,6 +55,7 @@ def test_each_migration_is_counted_once(start, after, ha, pause):
     assert MISSING not in report["answer"] and not report["totals"]["failed"]
 
 
+@pytest.mark.many_cases
 def test_another_controller_says_that_migrations_are_missing(start):
     lab, _folder = interrupted(start, after=2)
     assert MISSING in Job(lab, pinned="auto", take_over=True).succeed().report["answer"]

@@ -80,6 +80,7 @@ def test_all_return_with_the_planned_moves(start, guests, more, expected):
     assert migrated(lab) == sorted(vmid for step in expected for vmid in step)
 
 
+@pytest.mark.many_cases
 @pytest.mark.plain_cluster("versions")
 def test_a_strict_placement_rule_holds_during_a_swap_with_hooks(start):
     lab, homes = left_by_an_upgrade(start, *SWAP)

@@ -31,6 +31,7 @@ def test_a_later_run_keeps_the_budget(start):
     assert outdated(lab) == []
 
 
+@pytest.mark.many_cases
 def test_a_failed_check_of_the_user_cannot_be_left_out(start):
     lab = start()
     job(lab, after=steps.refuse).run()
@@ -40,6 +41,7 @@ def test_a_failed_check_of_the_user_cannot_be_left_out(start):
     assert (lab.gateway.log.writes, operator_state(lab)["maintenance"]) == (0, ["pve1"])
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize("has_hook", [True, False])
 def test_work_with_hooks_first_points_to_the_own_playbook(start, has_hook):
     lab = start()

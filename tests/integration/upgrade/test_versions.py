@@ -36,6 +36,7 @@ def test_the_nodes_after_a_canary_get_its_versions_and_the_newest_of_debian(star
     assert not [path for node in lab.cluster.nodes.values() for path in (*node.files, *node.sources) if "pref" in path]
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize("when", ["between the runs", "between the rounds"])
 def test_a_version_that_has_gone_is_refused_before_a_guest_moves(start, when):
     lab, seen = cluster(start), {}

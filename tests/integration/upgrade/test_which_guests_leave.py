@@ -26,6 +26,7 @@ def upgrade(lab, at_request=None, **variables):
         return Job(lab, **{"pinned": "auto", "homing": "end"} | variables).run()
 
 
+@pytest.mark.many_cases
 def test_a_vm_that_cannot_migrate_live_reboots_with_its_node():
     lab = start({100: OTHER_VENDOR | {"onboot": 1}, 200: {"type": "ct", "disk": "nas:1G"}}, {"boot": "10m"})
     assert not upgrade(lab, nodes=["pve1"]).error

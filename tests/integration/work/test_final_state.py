@@ -161,6 +161,7 @@ def test_a_return_looks_at_its_guests(start):
     assert f"{victim[0]} web{victim[0]} ran before, and is off on pve1" in result["msg"]
 
 
+@pytest.mark.many_cases
 def test_a_guest_that_a_person_stops_after_its_move_stops_no_upgrade(start):
     lab = start(guests=GUESTS)
     victim = after_first_arrival(lab, stop)

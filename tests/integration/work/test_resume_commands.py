@@ -109,6 +109,7 @@ def test_a_return_excludes_guests_until_it_has_succeeded():
     assert printed(lab) == {"state": "returned"}
 
 
+@pytest.mark.many_cases
 def test_a_canary_stays_a_canary_until_it_is_done(start):  # noqa: F811
     lab = start()
     killed(lab, "restart", max_nodes=1, bwlimit="100M")

@@ -27,6 +27,7 @@ def work(lab):
     return row
 
 
+@pytest.mark.many_cases
 def test_an_upgrade_is_refused_until_each_is_given_or_dropped(start):
     lab = start(guests=GUESTS | {110: GUESTS[110] | {"tags": "dns"}}, ceph=None)
     failed = job(lab, policy=POLICY, before=lambda _node: set_failing(lab, 110, "secret-command")).run()
