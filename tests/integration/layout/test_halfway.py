@@ -176,12 +176,3 @@ def test_the_good_replica_also_stays_if_the_only_successor_is_an_unwanted_one_wi
     with failing(lab, {"task": "replicate", "phase": "disks", "effect": {"fail": "out of space"}}):
         fails(lab, "guest_layout", guest="100", storage="fast", replicas=["pve3"])
     assert "vm-100-disk-0" in sh(lab, "pve2", "zfs list -H -o name")
-
-
-def test_a_job_that_has_lost_its_copy_and_its_room_is_not_the_successor():
-    tank = many.STORAGES["tank"] | {"per_node": {"pve4": {"size": "15G"}}}
-    guest = VM | {"disk": {"storage": "tank", "size": "10G", "used": "10G"}, "replicate": ["pve2", "pve4"]}
-    lab = many.cluster({100: guest}, nodes=4, tank=tank, fast=FAST)
-    sh(lab, "pve4", "zfs destroy -r tank/vm-100-disk-0 && zfs create -V 10G tank/other")
-    succeeds(lab, "guest_layout", guest="100", storage="fast", replicas=["pve3"])
-    assert [target for target, _state in job_states(lab).values()] == ["pve3"]

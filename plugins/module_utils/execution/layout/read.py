@@ -102,8 +102,7 @@ def plan_for(seen: Resources, state: ClusterState, wish: Wish, replicas: dict[st
     (guest,), (config,) = state.guests, state.guest_configs
     layout = _possible_layout(wish, state)
     proven = [node for node, replica in replicas.items() if replica.proven and not replica.broken]
-    empty = [node for node, replica in replicas.items() if replica.synced_at == 0]
-    steps = plan_steps(state, guest, config, layout, proven, empty=empty)
+    steps = plan_steps(state, guest, config, layout, proven)
     return LayoutPlan(seen, state, guest, config=config, layout=layout, replicas=replicas, steps=steps)
 
 

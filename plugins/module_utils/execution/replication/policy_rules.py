@@ -15,6 +15,7 @@ from ...common.ignoring import ignoring
 from ...model.ha.ha_config import our_rules
 from ...model.replication.jobs import ReplicationJob
 from ...model.state import ClusterState
+from ...model.verdicts.protection import why_no_start
 from ...planning.replication.failover import Copies, plan_failover
 from ...planning.replication.ha_rules import HaJudgement, plan_replica_ha_rules
 from ...planning.replication.replica_set import GuestPlan
@@ -69,7 +70,8 @@ class PolicyRules:
         found = {}
         for plan in (plan for plan in plans if plan.guest.sid in self._ruled and plan.online(plan.guest.node)):
             copies, rule = self._copies(plan), self._ours.get(plan.guest.sid)
-            named = copies.kept.intersection(rule.nodes if rule is not None else copies.failed)
+            in_first_rule = (node for node in copies.failed if not why_no_start(self._starts, plan.guest.vmid, node))
+            named = copies.kept.intersection(rule.nodes if rule is not None else in_first_rule)
             jobs = [job for job in plan.jobs_afterwards if job.target in copies.coming - named]
             if jobs and not copies.complete and not any(map(plan.online, named)):
                 found[plan.guest.vmid] = jobs

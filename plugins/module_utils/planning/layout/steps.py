@@ -55,20 +55,13 @@ class LayoutStep:
 
 
 def plan_steps(
-    state: ClusterState,
-    guest: Guest,
-    config: GuestConfig,
-    layout: Layout,
-    proven: Collection[str],
-    *,
-    empty: Collection[str] = (),
+    state: ClusterState, guest: Guest, config: GuestConfig, layout: Layout, proven: Collection[str]
 ) -> list[LayoutStep]:
     """Return the steps from the guest as it is to its layout; none if it has that.
 
     :param proven: the nodes whose replicas are seen to be complete.
-    :param empty: the nodes that have a job, but are seen to lack its copy.
     """
-    order = _Order(state, guest, config, layout=layout, proven=proven, empty=empty)
+    order = _Order(state, guest, config, layout=layout, proven=proven)
     order.retry_failing_jobs()
     if order.migrates_first:
         order.migrate()
@@ -91,19 +84,11 @@ class _Order:
     """
 
     def __init__(
-        self,
-        state: ClusterState,
-        guest: Guest,
-        config: GuestConfig,
-        *,
-        layout: Layout,
-        proven: Collection[str],
-        empty: Collection[str],
+        self, state: ClusterState, guest: Guest, config: GuestConfig, *, layout: Layout, proven: Collection[str]
     ) -> None:
         self.steps: list[LayoutStep] = []
         self.state = state
         self.layout = layout
-        self.empty = empty
         self.vmid = guest.vmid
         self.node = guest.node
         self.disks = storages_by_disk(config)
@@ -255,7 +240,7 @@ class _Order:
     def _replicate_to_a_successor(self, kept: set[str]) -> set[str]:
         """Copy the present disks to one node that keeps its job, because the working replicas go before the move.
 
-        A job that has its copy needs only the changes, so it comes first.
+        A job that has run needs only the changes, so it comes before a first copy.
         """
         wanted = sorted(self.layout.holders - {self.node}) if self.layout.replicas else []
         storages = [*self.local, *self.targets]
@@ -263,8 +248,7 @@ class _Order:
             name for name in wanted if all(item.on(name) and item.type == ZFS for item in storages if not item.shared)
         ]
         running = [name for name in (*wanted, *sorted(kept)) if name in kept & self.working]
-        with_copy = [name for name in running if name not in self.empty]
-        chosen = (with_copy or able or running)[:1]
+        chosen = (running or able)[:1]
         self._replicate(chosen)
         return set(chosen)
 
