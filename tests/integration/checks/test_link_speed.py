@@ -45,6 +45,7 @@ def test_an_upgrade_plans_with_the_link_and_leaves_room_for_corosync(policy, mbi
     assert job.planned.bwlimit * 1024 == pytest.approx(0.7 * mbit * 125_000, rel=0.02)
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize(
     ("name", "options"),
     [("drain", {"node": "pve1"}), ("migrate", {"guest": [100, 101], "target": "pve3", "link_mbit": 1000})],

@@ -152,6 +152,7 @@ SHUTDOWNS = {
 }
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize("name", SHUTDOWNS)
 def test_the_last_twin_only_goes_down_with_consent(name):
     module, options = name.partition(",")[0], SHUTDOWNS[name] | {"features": ["everyday", "ha"]}

@@ -132,6 +132,7 @@ def test_rivals_of_one_list_do_not_share_a_target():
     assert [ids(result) for result in all_three(lab, guest=[100, 101], target="pve2")] == [{"ha-rule"}] * 3
 
 
+@pytest.mark.many_cases
 def test_all_know_the_link_and_preflight_reports_what_it_assumes():
     lab = Lab.from_file(CHECKOUT / "docs" / "labs" / "installer.yml")
     lab.advance(240)

@@ -139,6 +139,7 @@ def test_another_cpu_vendor_is_the_last_choice() -> None:
     assert plan_drain(state, "pve1", Policy(to=("pve2",))).moves[0].warnings == ("cpu-vendor",)
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize("ha", [False, True])
 def test_the_estimate_of_a_drain_follows_bwlimit(ha: bool, tmp_path: Path) -> None:
     lab = start(

@@ -41,6 +41,7 @@ def left(lab):
     return [(row["guest"], row["id"]) for row in call(lab, "status_info", {}).result["left_behind"]]
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize(
     ("module", "options"),
     [

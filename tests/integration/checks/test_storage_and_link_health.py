@@ -58,6 +58,7 @@ def test_a_clock_that_is_behind_is_no_stopped_resource_manager():
     assert not audit(lab, "ha-node-state")
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize(
     ("name", "options"), [("migrate", {"guest": 200, "target": "pve2"}), ("drain", {"node": "pve1"})]
 )

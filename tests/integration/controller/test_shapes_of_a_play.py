@@ -59,7 +59,7 @@ TABLE = {
     "replication": "      3    3   3    3    3   3    3",
     "api_access": "       -    -   -    -    -   -    -",
 }
-ON_MAIN_PATH = [(role, "one node") for role in TABLE if role != "offsite_copies"]
+ON_MAIN_PATH = [(role, "one node") for role in ("zfs_storage", "migration_network", "drain_node", "replication")]
 
 
 def has_changed(role, lab, said, node):
@@ -119,7 +119,7 @@ SHARED = CLUSTER | {"storages": {"old": NAS, "tank": NAS | {"export": "/new"}}}
         ("zfs_storage", CLUSTER, {"serial": 1}, "", "123"),
         ("drain_storage", CLUSTER, {"hosts": "{{ groups.pve_nodes[0] }}"}, "", "1!"),
         ("drain_storage", SHARED, {"hosts": f"pve2{DOMAIN}"}, "", "2!"),
-        pytest.param("drain_storage", SHARED, {"serial": 1}, "", "123", marks=pytest.mark.main_path),
+        ("drain_storage", SHARED, {"serial": 1}, "", "123"),
         ("drain_storage", SHARED, {}, f"--limit pve1{DOMAIN}", "1"),
     ],
 )

@@ -45,6 +45,7 @@ def start_guest(lab, vmid):
     lab.advance(60)
 
 
+@pytest.mark.many_cases
 def test_opening_a_drained_node_is_a_change_once():
     lab = start({100: {"node": "pve1"}})
     succeeds(lab, "drain", node="pve1")
@@ -52,6 +53,7 @@ def test_opening_a_drained_node_is_a_change_once():
     assert [result["changed"] for result in runs] == [True, True, False, False]
 
 
+@pytest.mark.many_cases
 def test_a_node_whose_only_guest_was_just_shut_down_gets_no_guests():
     lab = start({100: RENDER, 101: {"node": "pve2"}, 102: {"node": "pve3", "memory": "16G"}})
     succeeds(lab, "drain", node="pve1", pinned="stop")

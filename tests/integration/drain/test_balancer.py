@@ -104,6 +104,7 @@ def test_a_refused_pause_names_the_vms_that_can_be_rebooted():
     assert "100 vm100" in warning and "vm101" not in warning and "auto-rebalance=0" in warning
 
 
+@pytest.mark.many_cases
 def test_a_failed_write_of_the_pause_fails_no_drain():
     lab = cluster({}, faults=[{"match": {"method": "PUT", "path": "/cluster/options"}, "effect": {"status": 500}}])
     result = role(lab, "drained", maintenance=True)
@@ -220,6 +221,7 @@ def test_an_end_of_the_mode_that_does_not_wait_reboots_no_vm_that_stays_away():
     assert reboots(lab) == before and 100 in places(lab)
 
 
+@pytest.mark.many_cases
 def test_a_return_that_can_never_read_the_rules_names_that():
     lab = containers_that_prefer_the_node()
     role(lab, "drained", pinned="auto", require_empty=True)
@@ -263,6 +265,7 @@ def test_only_a_running_drain_that_will_switch_the_mode_prolongs_the_pause(switc
     assert is_balanced(lab)
 
 
+@pytest.mark.many_cases
 def test_a_return_beside_a_drain_that_keeps_the_pause_owes_nothing():
     guests = {100: {}, 101: {}, 102: {"node": "pve2"}}
     lab = start(guests, {"home": prefers("vm:100,vm:101")}, datacenter=BALANCED, nodes=["pve1", "pve2", "pve3", "pve4"])

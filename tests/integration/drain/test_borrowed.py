@@ -125,6 +125,7 @@ def test_node_maintenance_leaves_guests_with_a_budget_or_a_proof_to_the_return(l
     assert_as_before(lab)
 
 
+@pytest.mark.many_cases
 def test_node_maintenance_ignores_a_budget_that_none_of_the_guests_belongs_to():
     lab = drained({100: {}, 130: {"node": "pve2", "ha": False, "tags": ["dns"]}}, options={"max_down": {"dns": 1}})
     assert end_mode(lab)["warnings"] == []
@@ -162,6 +163,7 @@ def test_node_maintenance_sends_no_container_to_a_node_without_its_storage():
         assert without_failback(lab) == [200] and len(tasks(lab, "vzmigrate")) == 1
 
 
+@pytest.mark.many_cases
 def test_node_maintenance_with_a_weaker_token_ends_the_mode_and_names_the_failback():
     lab = drained({100: {}})
     warnings = end_mode(lab, features=WITHOUT_HA)["warnings"]
@@ -213,6 +215,7 @@ def test_node_maintenance_splits_no_partners():
     assert places(lab) == {100: "pve1", 101: "pve1"} and without_failback(lab) == [101]
 
 
+@pytest.mark.many_cases
 def test_a_role_that_cannot_use_the_mode_pauses_the_balancer_until_the_return():
     others = {vmid: {"node": f"pve{2 + vmid % 2}", "ha": False, "memory": "8G"} for vmid in range(120, 124)}
     lab = start({100: {"memory": "8G"}, 101: {"memory": "1G"}} | others, datacenter=BALANCED)
@@ -324,6 +327,7 @@ def test_no_plan_promises_a_pause_that_will_be_refused():
     assert any("cannot be paused" in text for text in role(lab, "returned", check=True)["warnings"])
 
 
+@pytest.mark.many_cases
 def test_status_names_maintenance_mode_only_until_it_has_ended():
     lab = drained({100: {}})
     line = "  In HA maintenance mode: pve1"

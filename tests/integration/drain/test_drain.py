@@ -66,6 +66,7 @@ def test_check_mode_shows_the_plan_and_writes_nothing(lab: Lab, journal: Path) -
     assert list(journal.parent.iterdir()) == []
 
 
+@pytest.mark.many_cases
 def test_everything_leaves_as_planned_and_each_guest_once(lab: Lab, journal: Path) -> None:
     before = running(lab)
     planned = {move["guest"]: move["target"] for move in drain(lab, journal, check=True)["plan"]["moves"]}
@@ -85,6 +86,7 @@ def test_everything_leaves_as_planned_and_each_guest_once(lab: Lab, journal: Pat
     assert (again["changed"], again["moves"]) == (False, [])
 
 
+@pytest.mark.many_cases
 def test_the_copy_is_brought_up_to_date_before_the_move(lab: Lab, journal: Path) -> None:
     job = lab.get("/nodes/pve1/replication/101-0/status")
     result = drain(lab, journal)
@@ -94,6 +96,7 @@ def test_the_copy_is_brought_up_to_date_before_the_move(lab: Lab, journal: Path)
     assert job["last_sync"] < log["last_sync"] <= started, "its last run was between the beginning and the move"
 
 
+@pytest.mark.many_cases
 def test_limits_hold(lab: Lab, journal: Path) -> None:
     most = 0
 
@@ -121,6 +124,7 @@ def test_limits_hold_while_the_ha_manager_is_asked_ahead(journal: Path, seed: in
     assert most == 4
 
 
+@pytest.mark.many_cases
 def test_without_limits_everything_goes_at_once(lab: Lab, journal: Path) -> None:
     most = 0
 
@@ -157,6 +161,7 @@ def test_the_ha_manager_is_waited_for_once(journal: Path) -> None:
 # ---------------------------------------------------------------- what goes wrong
 
 
+@pytest.mark.many_cases
 def test_large_moves_keep_the_link_busy_beside_replicas(journal: Path) -> None:
     replica = {"disk": "tank:8G", "replicate": {"pve3": {"schedule": "*/15", "last_sync": "2m"}}}
     small, large = {"node": "pve1", "memory": "1G"}, {"node": "pve1", "memory": "32G", "disk": "ceph:8G"}
@@ -167,6 +172,7 @@ def test_large_moves_keep_the_link_busy_beside_replicas(journal: Path) -> None:
     assert began[-1]["id"] < "200", "replicas come first, but copy so little that the link would be idle"
 
 
+@pytest.mark.many_cases
 def test_the_next_best_target_is_tried(journal: Path) -> None:
     lab = start(faults=[{"task": "qmigrate", "vmid": 104, "effect": {"fail": "no luck"}, "count": 1}])
     result = drain(lab, journal)
@@ -177,6 +183,7 @@ def test_the_next_best_target_is_tried(journal: Path) -> None:
     assert result["empty"] is True
 
 
+@pytest.mark.many_cases
 def test_a_guest_that_fails_everywhere_does_not_stop_the_others(journal: Path) -> None:
     lab = start(faults=[{"task": "qmigrate", "vmid": 104, "effect": {"fail": "no luck"}}])
     with pytest.raises(TaskFailed) as error:
@@ -200,6 +207,7 @@ def test_a_failed_task_says_that_something_was_changed(journal: Path) -> None:
     assert (again["failed"], again["changed"]) == (True, True), "it has started the move again"
 
 
+@pytest.mark.many_cases
 def test_a_lock_that_goes_away_is_waited_for(lab: Lab, journal: Path) -> None:
     entry = lab.cluster.entry_on(lab.cluster.nodes["pve1"], "qemu", 104)
     lab.cluster.set_lock(entry, "backup")
@@ -224,6 +232,7 @@ def test_a_pinned_guest_stops_the_plan_before_anything_moves(journal: Path) -> N
     assert [row["vmid"] for row in error.value.details["left"]] == [120]
 
 
+@pytest.mark.many_cases
 def test_a_pinned_guest_is_shut_down_last_and_started_again(journal: Path) -> None:
     lab = with_gpu()
     result = drain(lab, journal, pinned="stop")
@@ -276,6 +285,7 @@ def test_a_pinned_guest_is_left_running(journal: Path) -> None:
     assert 120 in running(lab)
 
 
+@pytest.mark.many_cases
 def test_a_guest_that_comes_meanwhile_leaves_too(lab: Lab, journal: Path) -> None:
     sent: list[str] = []
 
@@ -290,6 +300,7 @@ def test_a_guest_that_comes_meanwhile_leaves_too(lab: Lab, journal: Path) -> Non
     assert 110 in states(result)
 
 
+@pytest.mark.many_cases
 def test_guests_that_somebody_has_taken_elsewhere_are_left_there(lab: Lab, journal: Path) -> None:
     plan = drain(lab, journal, check=True)["plan"]
     target = next(node for node in ("pve2", "pve4") if node != plan["moves"][0]["target"])
@@ -336,6 +347,7 @@ def test_runs_that_are_out_of_time_do_the_same_as_a_long_one(journal: Path, tmp_
     assert len(moves(lab)) == len(MOVED)
 
 
+@pytest.mark.many_cases
 def test_after_a_crash_the_same_plan_is_gone_on_with(lab: Lab, journal: Path) -> None:
     planned = {move["guest"]: move["target"] for move in drain(lab, journal, check=True)["plan"]["moves"]}
     with pytest.raises(Killed):
@@ -400,6 +412,7 @@ def test_a_second_run_is_told_who_is_at_work(lab: Lab, journal: Path, place: str
     assert isinstance(error, Conflict) and "is at work, since 2026-11-23 06:00 UTC, at the step" in error.message
 
 
+@pytest.mark.many_cases
 def test_a_second_run_stops_even_if_it_cannot_see_the_record(lab: Lab, journal: Path, tmp_path: Path) -> None:
     elsewhere = tmp_path / "elsewhere" / "drain.jsonl"
     runs = (lambda: drain(lab, journal, parallel=1, record="file"), lambda: drain(lab, elsewhere))
@@ -409,6 +422,7 @@ def test_a_second_run_stops_even_if_it_cannot_see_the_record(lab: Lab, journal: 
     assert sorted(row["id"] for row in moves(lab)) == sorted(str(vmid) for vmid in MOVED), "each guest moved once"
 
 
+@pytest.mark.many_cases
 def test_what_a_dead_run_has_left_is_waited_for_without_its_journal(lab: Lab, journal: Path, tmp_path: Path) -> None:
     with pytest.raises(Killed):
         drain(lab, journal, session(lab, after=killed_in_a_move(lab)))

@@ -67,6 +67,7 @@ def end_mode(lab):
     return result
 
 
+@pytest.mark.many_cases
 def test_max_down_keeps_no_vm_away():
     lab = drained({100: {"tags": ["dns"]}, 101: {}}, options={"max_down": {"dns": 1}}, datacenter=BALANCED)
     assert not end_mode(lab)["warnings"]

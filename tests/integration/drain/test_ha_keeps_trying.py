@@ -100,6 +100,7 @@ def start_task(lab, kind, subject, seconds, then=lambda: None):
 # ---------------------------------------------------------------- runs that end
 
 
+@pytest.mark.many_cases
 def test_a_drain_names_the_partner_that_has_stayed_and_the_command_that_helps():
     lab = three_partners()
     message = times_out(lab, "drain", node="pve1", **TOKEN)
@@ -120,6 +121,7 @@ def test_an_upgrade_ends_twice_and_is_then_finished():
     assert not outdated(lab)
 
 
+@pytest.mark.many_cases
 def test_a_drain_does_not_wait_for_ever_for_the_request_of_somebody_else():
     lab = three_partners()
     lab.post("/nodes/pve1/qemu/100/migrate", {"target": "pve2", "online": 1})
@@ -161,6 +163,7 @@ def test_no_partner_is_sent_to_a_node_in_maintenance_mode():
     assert "from pve1 to pve2" in message and not PRINTED.search(message)
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize("guest", ["100", ["100", "102"]])
 def test_migrate_without_a_timeout_ends_too(guest):
     lab = three_partners()
@@ -205,6 +208,7 @@ def test_attempts_that_fail_late_do_not_keep_the_run_waiting():
     assert any(task.endtime and task.endtime - task.starttime > 400 for task in lab.cluster.tasks.of_node("pve1"))
 
 
+@pytest.mark.many_cases
 def test_a_guest_that_was_shut_down_for_its_migration_is_left_to_ha_as_started():
     """The resource manager takes no command for two hours. Nobody runs anything after that."""
     lab = start({100: VM, 101: VM}, ha=together("vm:100", "vm:101"))
@@ -238,6 +242,7 @@ def test_a_healthy_drain_of_five_hours_ends_well(count, memory):
     assert lab.now - began > 5 * HOUR
 
 
+@pytest.mark.many_cases
 def test_a_long_migration_counts_while_the_api_of_its_node_is_silent():
     lab = start({100: VM | {"memory": "8G", "dirty_rate": 0}}, datacenter={"bwlimit": "migration=540"})
 

@@ -19,6 +19,7 @@ def cluster(count, **guest):
     return lab
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize("memory", ["3G", "4G", "5G"])
 def test_the_end_of_short_moves_that_are_alike_is_seen_at_once(memory, tmp_path):
     lab, starts, ends = cluster(6, memory=memory), [], []
@@ -47,6 +48,7 @@ def test_only_a_move_that_somebody_has_just_ended_delays_the_first(ago, wait, tm
     assert moves(lab)[0]["starttime"] - began == pytest.approx(wait, abs=2.5)
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize("maintenance", [True, False])
 def test_the_ha_manager_is_awaited_once_if_maintenance_mode_follows(maintenance, tmp_path):
     lab = cluster(3, ha=True)

@@ -78,6 +78,7 @@ def test_an_old_token_asks_the_shell_or_keeps_what_may_be_the_system(shells, mou
     assert hardware(lab)[101][:3] == (("pve2", True, "none") if is_ejected else ("pve1", True, DISC))
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize(
     ("inside", "is_ejected"),
     [

@@ -28,6 +28,7 @@ def test_a_drain_takes_little_longer_than_maintenance_mode_alone():
     assert mean_seconds(description, ours=True) <= 1.15 * mean_seconds(description, ours=False)
 
 
+@pytest.mark.many_cases
 def test_guests_keep_their_planned_targets_and_can_return(tmp_path):
     lab = started(cluster(4, 1))
     result = drain(lab, tmp_path / "journal", maintenance=True)

@@ -70,6 +70,7 @@ def test_partners_count_against_the_limits(module, limits, most):
     assert at_once(lab) == most
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize(("partner", "later"), [(BUSY, 20), ({"memory": "500G", "memory_used": "480G"}, 240)])
 def test_a_slow_partner_keeps_its_place(tmp_path, partner, later):
     lab = start({100: {}, 101: partner, 102: PLAIN}, "vm:100,vm:101")
@@ -80,6 +81,7 @@ def test_a_slow_partner_keeps_its_place(tmp_path, partner, later):
     assert tasks[102].starttime >= int(tasks[101].endtime)
 
 
+@pytest.mark.many_cases
 def test_partners_that_come_back_during_the_drain_leave_again(tmp_path):
     lab = start({100: {}, 101: {}, 102: PLAIN | {"memory": "200G", "memory_used": "180G"}}, "vm:100,vm:101")
     sent_back = []
@@ -95,6 +97,7 @@ def test_partners_that_come_back_during_the_drain_leave_again(tmp_path):
     assert "pve1" not in where(lab).values()
 
 
+@pytest.mark.many_cases
 def test_a_resumed_drain_obeys_a_lower_limit(tmp_path):
     lab = start(dict.fromkeys(range(100, 106), PLAIN))
     with pytest.raises(MobilityError, match="4 not started"):
@@ -104,6 +107,7 @@ def test_a_resumed_drain_obeys_a_lower_limit(tmp_path):
     assert at_once(lab, [task for vmid, task in migrations(lab).items() if vmid not in earlier]) == 1
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize(("limits", "most"), [({}, 6), ({"parallel": 1}, 1)], ids=str)
 def test_a_saved_plan_keeps_its_limit_unless_a_lower_one_is_given(tmp_path, limits, most):
     lab = start(dict.fromkeys(range(100, 106), PLAIN))

@@ -50,6 +50,7 @@ def drain(lab, node, tmp_path, report):
         )
 
 
+@pytest.mark.many_cases
 def test_the_second_drain_knows_the_fixed_cost_of_a_move(lab, tmp_path):
     first, second = (drain(lab, node, tmp_path, Report()) for node in ("pve1", "pve2"))
     assert first["plan"]["seconds"] < first["duration_s"] / 3
@@ -67,6 +68,7 @@ def test_moves_of_earlier_guests_with_the_same_ids_say_nothing_about_the_fixed_c
     assert drain(lab, "pve2", tmp_path, Report())["plan"]["seconds"] < first["duration_s"] / 3
 
 
+@pytest.mark.many_cases
 def test_the_time_left_follows_the_moves_that_have_finished(lab, tmp_path):
     report = Estimates(lab)
     duration = drain(lab, "pve1", tmp_path, report)["duration_s"]

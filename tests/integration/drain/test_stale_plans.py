@@ -60,6 +60,7 @@ def test_guests_stopped_on_another_cluster_are_not_started(lab: Lab, twin: Lab, 
     refused(twin, tmp_path / "a")
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize("crash", [False, True])
 def test_a_guest_that_can_move_by_now_is_not_shut_down(lab: Lab, tmp_path: Path, crash: bool) -> None:
     """When the plan was made, a card kept it on its node."""

@@ -67,6 +67,7 @@ def test_a_node_that_was_drained_for_maintenance_is_away_until_its_return(ha):
     succeeds(lab, "drain", node="pve1")
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize("ha", [False, True])
 def test_a_play_that_never_returns_its_nodes_gets_a_warning(ha):
     lab = start(ha=ha)

@@ -40,6 +40,7 @@ def break_start(lab, vmid):
     lab.cluster.faults.add({"match": {"path": f"/{vmid}/status/start$"}, "effect": {"status": 500, "reason": "no"}})
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize("check", [False, True])
 def test_a_drain_is_not_given_up_at_the_cost_of_backups(check):
     lab = cluster({100: DB, 101: PINNED}, backup_jobs=BOUND)
@@ -67,6 +68,7 @@ def test_a_dead_node_is_given_up_with_a_warning():
     assert "100 db is backed up by job first on pve1" in str(succeeds(lab, "drain", **ABANDON)["warnings"])
 
 
+@pytest.mark.many_cases
 def test_a_guest_that_ha_brings_home_loses_nothing():
     ha = {"rules": {"home": prefers("vm:100")}, "settled": True}
     lab = cluster({100: DB | {"ha": True}}, backup_jobs=BOUND, ha=ha)
@@ -107,6 +109,7 @@ def test_giving_an_upgrade_up_fails_if_a_guest_stays_off():
     assert not has_work(lab)
 
 
+@pytest.mark.many_cases
 def test_a_return_fails_for_each_guest_that_stays_away_unless_it_is_excluded():
     lab = cluster({100: DB, 101: DB | {"name": "web"}})
     succeeds(lab, "drain", node="pve1", to=["pve2"])

@@ -58,6 +58,7 @@ def test_only_a_strict_rule_keeps_a_vm_from_its_only_replica(strict, away):
     assert_as_before(lab)
 
 
+@pytest.mark.many_cases
 def test_guests_with_a_preferred_node_take_turns_and_the_mode_keeps_their_node_empty():
     lab = start({100: {}, 101: {}, 102: {}}, datacenter=BALANCED)
     result = role(lab, "drained", pinned="auto", require_empty=True, parallel=1)
@@ -68,12 +69,14 @@ def test_guests_with_a_preferred_node_take_turns_and_the_mode_keeps_their_node_e
     assert not role(lab, "drained", pinned="auto", require_empty=True)["changed"]
 
 
+@pytest.mark.many_cases
 def test_busy_vms_take_turns_although_their_logs_promise_an_early_end():
     busy = {"memory": "16G", "memory_used": "14G", "dirty_rate": "500M", "working_set": "12G"}
     lab = drained({100: busy, 101: busy, 102: busy}, options={"parallel": 1}, ha={"master": "pve3"})
     assert most_at_once(lab.cluster, lambda task: task.node) == 1
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize("options", [{"shells": False}, {"exclude": ["101"]}, {"maintenance": False}], ids=str)
 def test_a_drain_that_borrows_failback_does_without_the_mode(options):
     lab = start({100: {}, 101: {}}, release=9.1)
@@ -213,6 +216,7 @@ def test_no_advice_ends_the_mode_of_a_drain_by_hand():
     assert "finish the drain of pve1" in refusal and "ha-manager" not in refusal
 
 
+@pytest.mark.many_cases
 def test_failback_stays_off_while_the_guests_node_is_silent():
     lab = drained({100: ONE_REPLICA})
     lab.cluster.cut_off(lab.cluster.nodes["pve3"])
@@ -221,6 +225,7 @@ def test_failback_stays_off_while_the_guests_node_is_silent():
     assert without_failback(lab) == [100]
 
 
+@pytest.mark.many_cases
 def test_a_second_drain_keeps_the_home_of_a_guest_without_failback():
     lab = drained({200: CONTAINER})
     with without_storage("nas"):

@@ -184,6 +184,7 @@ def test_the_last_copy_in_reach_is_not_given_up_and_a_recovery_uses_one_that_is_
 # ---------------------------------------------------------------- the plan
 
 
+@pytest.mark.many_cases
 def test_the_check_has_the_steps_that_follow_from_others():
     lab = cluster({100: VM | {"ha": True}, 101: VM}, ha={"settled": True})
     wanted = {

@@ -202,6 +202,7 @@ def test_what_is_not_allowed_is_listed_and_not_begun(lacking):
     assert not [write for write in outcome.writes if "/pools" not in write]
 
 
+@pytest.mark.many_cases
 def test_a_replica_is_only_removed_if_that_is_allowed_and_the_new_one_is_complete():
     lab = cluster()
     wanted = {"replication_rules": [RULE | {"guests": [101]}]}

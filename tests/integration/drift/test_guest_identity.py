@@ -129,6 +129,7 @@ def test_a_recovery_reads_whose_backup_it_is():
             assert words in str(recovery_case.recover(lab, check=True)["guests"][0]["notes"])
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize("check", [True, False])
 def test_no_command_enables_a_job_that_apply_has_paused(check):
     copied = VM | {"disk": "tank:1G", "replicate": ["pve2"]}

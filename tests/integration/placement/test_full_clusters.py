@@ -74,6 +74,7 @@ def test_a_reported_cache_does_not_hide_what_else_the_node_needs():
     assert task(lab, "migrate", **MOVES["migrate"], **TOKEN)["failed"]
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize("pinned", ["fail", "auto"])
 def test_memory_that_guests_do_not_use_costs_no_refusal_and_no_shutdown(pinned):
     lab = cluster({100: vm(48, used=10), 200: vm(48, used=10, node="pve2")}, nodes=("pve1", "pve2"))
@@ -91,6 +92,7 @@ def test_the_audit_has_the_same_account(own, is_short):
     assert ("failover-no-room" in found) == is_short
 
 
+@pytest.mark.many_cases
 def test_a_guest_returns_to_a_home_that_was_fuller_than_the_headroom():
     lab = cluster({100: vm(30), 101: vm(30)})
     succeeds(lab, "drain", node="pve1")

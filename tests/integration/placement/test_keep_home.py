@@ -67,6 +67,7 @@ def test_a_recovery_brings_them_home_although_the_others_stay():
     assert running(lab) == [(100, "pve1"), (101, "pve2")]
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize(("home", "moved"), [(111, 201), (201, 111)])
 def test_no_repair_moves_them(home, moved):
     lab, rules = spread(), [{"guests": [111, 201], "keep": "together"}, {"guests": home, "keep": "home"}]

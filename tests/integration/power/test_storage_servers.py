@@ -56,6 +56,7 @@ def upgrade(lab, **variables):
         return Job(lab, check=True, nodes=["pve1"], **{"pinned": "stop"} | variables).run().error
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize("how", SERVERS)
 def test_an_upgrade_is_refused_unless_that_is_accepted_or_the_users_are_off(how):
     assert "storage-server" in upgrade(served(how))

@@ -53,6 +53,7 @@ def test_guests_run_while_a_task_delays_the_reboot(step, settings):
     assert "pve1" not in outdated(lab) and not records(lab)
 
 
+@pytest.mark.many_cases
 def test_a_short_task_costs_no_second_shutdown():
     lab = start({105: WITH_DONGLE})
     assert not upgrade(lab, "allow_restarts", lambda: restore_on(lab, 90)).error
@@ -117,6 +118,7 @@ def move_disk_of(lab, vmid):
     return lab.post(f"/nodes/pve1/qemu/{vmid}/move_disk", {"disk": "scsi0", "storage": "tank", "bwlimit": 256})
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize("step", ["allow_restarts", "end_round"])
 def test_ha_is_not_asked_to_start_a_vm_whose_disk_is_being_moved(step):
     lab = start({106: WITH_DONGLE | {"ha": True}})
@@ -146,6 +148,7 @@ def test_the_return_of_a_drain_does_not_ask_ha_for_such_a_vm_either():
     assert [(row["node"], row["status"]) for row in tasks(lab, "qmstart", 106)] == [("pve1", "OK")]
 
 
+@pytest.mark.many_cases
 def test_a_guest_that_starts_on_another_node_is_named():
     lab = start({105: OTHER_VENDOR})
     done = upgrade(lab, "allow_restarts", lambda: lab.post("/nodes/pve1/qemu/105/migrate", {"target": "pve2"}))

@@ -65,6 +65,7 @@ def test_a_plan_does_not_warn_of_the_node_that_ha_prefers():
     assert "2 migrations" in text and "ha-preferred-node" not in text
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize(("memory", "warns"), [("17G", False), ("23G", True)])
 def test_a_plan_only_warns_of_memory_that_is_in_use(memory, warns):
     lab, text = plan_of(guests={vmid: VM | {"node": node, "memory": memory} for vmid, node in enumerate(NODES, 100)})

@@ -73,6 +73,7 @@ def test_a_guest_that_the_operator_has_restored_elsewhere_is_left_alone():
     assert (running(lab), told(lab)["work"]) == ([], [])
 
 
+@pytest.mark.many_cases
 def test_a_kept_dataset_is_named_until_it_is_destroyed():
     lab = dead({100: vm()})
     recover(lab)

@@ -21,6 +21,7 @@ def status_of_gpu(lab):
     return lab.get("/nodes/pve1/qemu/120/status/current")["status"]
 
 
+@pytest.mark.many_cases
 def test_a_drain_offers_a_shutdown_that_its_return_undoes(start):
     lab = start()
     refusal = run(lab, "drain", node="pve1")["msg"]

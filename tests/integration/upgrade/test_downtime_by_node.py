@@ -63,6 +63,7 @@ def test_one_that_stays_off_keeps_the_other_from_restarting():
     assert sum(runs for _node, runs, *_rest in hardware(lab).values()) == 1
 
 
+@pytest.mark.many_cases
 def test_a_vm_that_could_not_return_live_is_not_shut_down_elsewhere():
     # It migrates live to the newer CPU, but not back, and pinned=stop restarts no VM.
     nodes = {"pve1": {"cpu": "epyc-7302"}, "pve2": {"cpu": "epyc-7543"}}

@@ -190,6 +190,7 @@ def test_a_storage_that_the_upgrade_has_lost_stops_it_until_it_is_accepted(start
     job(lab, accept_checks=["storages"], drop_safeguards=["before"]).succeed()
 
 
+@pytest.mark.many_cases
 def test_the_plan_says_what_a_restart_does_to_locked_guests(start):
     lab = start(guests={101: OFF | {"lock": "suspended"}, 102: OFF | {"lock": "snapshot"}})
     text = job(lab, keep_stopped=False, nodes=["pve1"]).succeed().text

@@ -166,6 +166,7 @@ def test_giving_up_before_the_installation_restores_everything():
     assert settings(lab) == before
 
 
+@pytest.mark.many_cases
 def test_status_names_what_stays_borrowed_until_its_commands_have_run():
     lab = cluster(datacenter={"crs": {"ha": "static", "ha-rebalance-on-start": 1}})
     before = settings(lab)
@@ -222,6 +223,7 @@ def test_a_group_with_nofailback_needs_no_maintenance_mode():
     assert "ha-preferred-node" not in {row["id"] for row in result["findings"]}
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize("by_hook", [False, True])
 def test_recover_node_starts_it_elsewhere_if_its_node_does_not_return(by_hook):
     lab = cluster(OTHER_VENDOR)
@@ -273,6 +275,7 @@ def test_a_recovery_borrows_its_failback_and_brings_it_home_after_the_upgrade():
     assert settings(lab)[:3] == before[:3]
 
 
+@pytest.mark.many_cases
 def test_a_node_in_the_maintenance_mode_of_its_operator_stays_in_it():
     lab = start({101: MAIL, 102: MAIL | {"node": "pve2", "memory": "1G"}}, nodes=["pve1", "pve2", "pve3"])
     paste(lab, "pve2", "ha-manager crm-command node-maintenance enable pve2")
@@ -330,6 +333,7 @@ def test_a_guest_that_ha_puts_on_the_node_during_its_step_does_not_lose_its_powe
     assert all(works(lab, vmid) for vmid in (100, 102, 103))
 
 
+@pytest.mark.many_cases
 def test_a_guest_in_the_state_error_keeps_no_node_out_of_service():
     lab = cluster()
 
@@ -345,6 +349,7 @@ def test_a_guest_in_the_state_error_keeps_no_node_out_of_service():
     assert "you have disabled and repaired it" in job.text + job.error
 
 
+@pytest.mark.many_cases
 def test_a_vm_that_stays_for_its_partner_has_that_as_its_reason():
     guests = {100: {"name": "web", "disk": "shared:2G"}, 200: {"name": "cache", "type": "ct", "disk": "local-zfs:200G"}}
     rule = {"type": "resource-affinity", "affinity": "positive", "resources": ["vm:100", "ct:200"]}

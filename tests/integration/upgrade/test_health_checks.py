@@ -14,6 +14,7 @@ from tests.integration.upgrade.steps import job
 start = steps.start
 
 
+@pytest.mark.many_cases
 def test_what_failed_before_is_reported_and_stops_nothing(start):
     lab = start(guests=GUESTS, ceph=None)
     for vmid in (100, 120):

@@ -4,6 +4,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from tests.helpers.upgrade_job import Job
 from tests.integration.upgrade import steps
 from tests.integration.upgrade.steps import VM, places
@@ -17,6 +19,7 @@ def cluster(start, *homes):
     return start(nodes=["pve1", "pve2", "pve3"], guests=guests, ceph=None, ha=None)
 
 
+@pytest.mark.many_cases
 def test_a_guest_that_moved_for_a_rule_keeps_its_home(start):
     lab = cluster(start, "pve1", "pve2", "pve3")
     homes = places(lab)

@@ -80,6 +80,7 @@ def test_giving_up_names_the_tasks_that_are_owed(start):
     assert "run its tasks yourself" in text
 
 
+@pytest.mark.many_cases
 def test_giving_up_runs_them_for_the_guests_that_run(start):
     cordons = Cordons(lab := start(ceph=None))
     killed(lab, "start_installation", **cordons.options)
@@ -87,6 +88,7 @@ def test_giving_up_runs_them_for_the_guests_that_run(start):
     assert (cordons.calls[-1], cordons.held) == (("after", "pve1", ACTIONS), set())
 
 
+@pytest.mark.many_cases
 def test_a_node_that_fails_does_not_hold_up_the_guests_that_run_elsewhere(start):
     cordons = Cordons(lab := start(ceph=None))
     failed = job(lab, nodes=["pve1"], after=steps.refuse, **cordons.options).run()
@@ -142,6 +144,7 @@ def test_a_new_job_catches_up_before_it_moves_more_guests(start, step):
     assert (cordons.held, old_code.old_vms(lab)) == (set(), [])
 
 
+@pytest.mark.many_cases
 def test_a_job_without_the_tasks_names_their_guests(start):
     cordons = Cordons(lab := old_code.cluster(start, old_code.REVISION))
     killed(lab, "move", **cordons.options)
@@ -186,6 +189,7 @@ def test_they_surround_a_reboot_that_the_plan_has_not_foreseen(start):
     assert calls == ["before_drain", "after", "after_drain"]
 
 
+@pytest.mark.many_cases
 def test_what_a_failed_run_has_undone_is_done_again_before_the_reboot(start):
     calls = []
     lab = empty_cluster(start)
@@ -205,6 +209,7 @@ def test_a_guest_that_stays_is_announced_again_after_a_failed_installation(start
     assert cordons.calls == [(hook, "pve1", {120: "shutdown"}) for hook in ("before", "after")]
 
 
+@pytest.mark.many_cases
 def test_a_failed_hook_is_not_said_to_have_not_run(start):
     failed = job(empty_cluster(start), **noting([], after_drain=lambda node, _guests: steps.refuse(node))).run()
     assert "The hook after_drain is still due for pve1." in failed.report["answer"]

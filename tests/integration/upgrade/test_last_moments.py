@@ -77,6 +77,7 @@ def test_a_hook_before_the_drain_needs_none_after_it(start):
     assert seen[0] == "pve1" and len(seen) == 2 and seen[1] != "pve1"
 
 
+@pytest.mark.many_cases
 def test_giving_up_before_the_installation_starts_the_guests_that_stayed(start):
     pinned = {120: VM | {"hostpci0": "0000:41:00.0"}}
     lab = start(**SMALL | {"nodes": NODES | {"pve1": {"pci": ["0000:41:00.0"]}}, "guests": pinned})

@@ -138,6 +138,7 @@ def test_it_stays_open_while_ha_fences_the_home_of_a_guest():
     assert upgrade(lab).error == "" and places(lab) == {100: "pve1"}
 
 
+@pytest.mark.many_cases
 def test_the_way_home_fills_no_node():
     guests = {}
     for number in (1, 2, 3):

@@ -92,6 +92,7 @@ def test_only_a_shutdown_by_its_owner_lasts(command, state):
     assert resource(lab)["state"] == state and works(lab, 100) is (state == "started")
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize("gives_up_first", [False, True])
 def test_a_recovery_gives_it_back_without_the_failback_that_would_overwrite_its_old_disks(gives_up_first):
     lab = interrupted(REPLICATED, storages=TANK)

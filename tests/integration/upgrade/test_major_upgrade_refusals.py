@@ -34,6 +34,7 @@ def follow(lab, node, message, beginning):
         assert output.rc == 0, output.text
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize("remedy", ["remove", "accept"])
 def test_a_new_failure_of_the_checklist_stops_the_node_before_its_restart(start, remedy):
     lab = eights(start, **ON_ZFS)
@@ -140,6 +141,7 @@ def test_holds_and_pins_end_as_advised():
     assert updates.packages(lab, "checked")["notes"] == []
 
 
+@pytest.mark.many_cases
 def test_the_kernel_that_has_booted_is_pinned_as_advised(start):
     lab = start(ceph=None, ha=None, guests={100: VM})
     node = lab.cluster.nodes["pve1"]

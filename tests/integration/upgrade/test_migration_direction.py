@@ -117,6 +117,7 @@ def test_nothing_is_refused_that_was_planned_for_mixed_versions(seed: int, tmp_p
     assert not refusals(lab)
 
 
+@pytest.mark.many_cases
 def test_a_stopped_upgrade_says_first_that_guests_cannot_leave(tmp_path: Path) -> None:
     """The first node has new packages and its guests, but was not restarted."""
     lab = cluster(0)
@@ -152,6 +153,7 @@ def test_guests_of_an_old_node_move_to_where_they_can_return_from(tmp_path: Path
     assert {vmid for vmid, node in where(lab).items() if node == "pve1"} == MOVED
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize("new", ["9.2.33", NEW])
 def test_a_drain_without_way_back_is_announced(new: str, tmp_path: Path) -> None:
     lab = start(nodes={"pve1": {"version": OLD}, **{f"pve{number}": {"version": new} for number in (2, 3, 4)}})

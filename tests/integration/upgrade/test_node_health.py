@@ -121,6 +121,7 @@ def test_a_configured_bridge_of_such_a_name_is_missed_also_by_a_resumed_upgrade(
     job(lab, take_over=True, max_nodes=1).succeed()
 
 
+@pytest.mark.many_cases
 def test_a_bridge_that_has_left_the_configuration_during_the_upgrade_is_missed(start):
     lab = cluster(start)
     error = job(lab, before=lambda _node: lab.cluster.nodes["pve1"].nics.pop()).run().error
@@ -141,6 +142,7 @@ def test_only_the_pool_of_a_disabled_storage_need_not_be_imported_again(start, d
     assert ("the ZFS pool tank is not online. That is expected" in done.text) == disabled
 
 
+@pytest.mark.many_cases
 def test_what_the_tasks_before_break_counts_and_giving_up_does_not_hide_it(start):
     lab = cluster(start)
     node = lab.cluster.nodes["pve1"]

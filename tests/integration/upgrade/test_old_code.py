@@ -43,6 +43,7 @@ def test_a_vm_returns_to_the_only_node_with_the_new_qemu(start):
     assert (places(lab), lab.cluster.nodes["pve1"].running[100].qemu) == (homes, "11.0.9")
 
 
+@pytest.mark.many_cases
 def test_only_the_vms_move_that_an_earlier_installation_has_left_behind(start):
     lab = cluster(start, guests=GUESTS | {111: VM | {"running": {"qemu": "10.1.2"}}})
     homes = places(lab)
@@ -76,6 +77,7 @@ def test_a_node_restarts_once_and_the_plan_says_why(start, node, reason):
     assert restarted(lab) == ["pve1"]
 
 
+@pytest.mark.many_cases
 def test_what_reboot_never_leaves_is_named_and_found_by_the_next_run(start):
     lab = cluster(start, **MICROCODE | {"updates": MICROCODE["updates"] | REVISION})
     done = job(lab, reboot="never").succeed()
@@ -88,6 +90,7 @@ def test_what_reboot_never_leaves_is_named_and_found_by_the_next_run(start):
     assert (job(lab).succeed().report["outstanding"], restarted(lab), old_vms(lab)) == ([], ["pve1"], [])
 
 
+@pytest.mark.many_cases
 def test_services_with_old_code_are_named(start):
     lab = cluster(start, {"libssl3t64": "3.5.9"}, packages={"needrestart": "3.6"})
     done = job(lab).succeed()
@@ -113,6 +116,7 @@ def test_microcode_that_a_boot_has_not_loaded_restarts_no_node(start):
     assert (job(lab).succeed().report["outstanding"], restarted(lab)) == ([], [])
 
 
+@pytest.mark.many_cases
 def test_a_restart_that_shows_only_after_the_installation_strands_no_node(start):
     lab = cluster(start, updates={"libfoo": "2"})
     before, files = operator_state(lab), lab.cluster.nodes["pve1"].files
@@ -134,6 +138,7 @@ def test_restart_only_installs_nothing_and_needs_no_repository(start):
     assert all(node.packages_pending == REVISION for node in lab.cluster.nodes.values())
 
 
+@pytest.mark.many_cases
 def test_old_vms_are_named_by_their_version_if_their_node_has_no_shell(start):
     lab = cluster(start, {"pve-qemu-kvm": "11.0.9-1"})
     execute(lab.cluster, lab.cluster.nodes["pve2"], ["apt-get", "-y", "full-upgrade"])

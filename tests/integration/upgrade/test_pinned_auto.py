@@ -120,6 +120,7 @@ def test_a_vm_that_maintenance_mode_moves_gets_its_disc_back():
     assert len(tasks(lab, "qmigrate", 101)) == 2 and not outages(lab)
 
 
+@pytest.mark.many_cases
 @pytest.mark.plain_cluster("versions")
 def test_a_later_homing_undoes_what_the_upgrade_has_named():
     lab = start({101: WITH_DISC, 102: ON_POOL})

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """A batch of a play resumes an upgrade that began with other nodes."""
 
+import pytest
+
 from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.play_batch import PlayBatch
 from tests.helpers.upgrade_job import operator_state
 from tests.integration.upgrade import steps
@@ -13,6 +15,7 @@ def batch(lab, *nodes):
     return steps.job(lab, nodes=list(nodes), batch=PlayBatch(nodes=nodes), homing="end")
 
 
+@pytest.mark.many_cases
 def test_a_wider_batch_also_upgrades_its_other_nodes(start):
     lab = start(faults=[steps.DPKG_FAILS])
     before, homes = operator_state(lab), steps.places(lab)

@@ -154,6 +154,7 @@ def test_a_node_that_is_not_proven_healthy_stays_out_of_service(start, monkeypat
     assert_finished(lab, before)
 
 
+@pytest.mark.many_cases
 def test_a_node_that_could_not_be_emptied_returns_to_service(start):
     lab = start(faults=[{"task": "vzmigrate", "phase": "prepare", "effect": {"fail": "no luck"}}])
     before = operator_state(lab)

@@ -34,6 +34,7 @@ def test_a_vm_that_cannot_migrate_live_reboots_with_its_node():
     assert places(lab) == {100: "pve1", 200: "pve1"}
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize(("limit", "leaving"), [(1, 1), (2, 0)])
 def test_only_max_down_asks_for_a_restart_migration(limit, leaving):
     member = OTHER_VENDOR | {"tags": "db", "onboot": 1}
@@ -43,6 +44,7 @@ def test_only_max_down_asks_for_a_restart_migration(limit, leaving):
     assert places(lab) == {100: "pve1", 101: "pve1"}
 
 
+@pytest.mark.many_cases
 def test_a_vm_that_could_not_return_stays_and_the_plan_names_the_way_out():
     lab = start(ONE_WAY, nodes={"pve1": OLD_CPU, "pve2": NEW_CPU, "pve3": NEW_CPU})
     job = upgrade(lab, nodes=["pve1"])
@@ -50,6 +52,7 @@ def test_a_vm_that_could_not_return_stays_and_the_plan_names_the_way_out():
     assert places(lab) == {100: "pve1"} and not tasks(lab, "qmigrate", 100)
 
 
+@pytest.mark.many_cases
 def test_without_homing_it_migrates_live():
     lab = start(ONE_WAY, nodes={"pve1": OLD_CPU, "pve2": NEW_CPU, "pve3": NEW_CPU})
     assert not upgrade(lab, nodes=["pve1"], homing="never").error

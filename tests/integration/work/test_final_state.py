@@ -48,6 +48,7 @@ def test_a_guest_that_fails_after_its_move_is_named(start, module, options, act,
     assert run(lab, "status_info")["left_behind"] == []
 
 
+@pytest.mark.many_cases
 @pytest.mark.parametrize(("module", "options"), [DRAIN, MIGRATE])
 @pytest.mark.parametrize(("act", "status"), [(pause, "paused"), (stop, "stopped")])
 def test_what_a_person_does_afterwards_is_no_failure(start, module, options, act, status):
@@ -60,6 +61,7 @@ def test_what_a_person_does_afterwards_is_no_failure(start, module, options, act
     assert lab.get(f"/nodes/{node}/qemu/{vmid}/status/current")["qmpstatus"] == status
 
 
+@pytest.mark.many_cases
 def test_no_more_guests_go_to_a_node_on_which_one_has_died(start):
     lab = start(guests=GUESTS)
     victim = after_first_arrival(lab, crash)
@@ -152,6 +154,7 @@ def test_a_drain_that_runs_out_of_time_looks_too(start):
     assert "100 web100 ran before, and is halted (io-error)" in result["msg"]
 
 
+@pytest.mark.many_cases
 def test_a_return_looks_at_its_guests(start):
     lab = start(guests=GUESTS)
     run(lab, DRAIN[0], **DRAIN[1])

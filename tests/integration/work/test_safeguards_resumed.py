@@ -93,6 +93,7 @@ def test_a_drain_that_a_proof_has_stopped_does_not_continue_without(drained_in_p
     assert not call(lab, "drain", {"node": "pve1", "state": state, "drop_safeguards": ["proof", "after_drain"]}).failed
 
 
+@pytest.mark.many_cases
 def test_after_a_finished_drain_guests_return_without(drained_in_part):
     lab, options = drained_in_part
     set_failing(lab, 100)
