@@ -24,6 +24,8 @@
     - role: pve.mobility.replication
       replication_rules:
         - {name: on ZFS, guests: [erp, mail, wiki], replicas: [pve1, pve2]}
+      # A check leaves the two storage IDs as they are, and with those the role refuses these guests.
+      when: not ansible_check_mode
   post_tasks:
     - name: Keep the steps of the check and of the first run, for verify.yml
       ansible.builtin.copy:
