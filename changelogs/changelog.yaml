@@ -2815,6 +2815,7 @@ releases:
       - replication_policy - ``ha=create`` names no node without a copy, so it waits
         for a guest's first one. If that fails, run it again.
       bugfixes:
+      - A failed sync no longer counts as a failed removal of its job.
       - A replica stays until the job that replaces it has run, and that job inherits
         its schedule and rate.
       - A stopped rival no longer hides a node that HA may choose.

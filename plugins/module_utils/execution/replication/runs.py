@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import enum
 from collections.abc import Callable, Hashable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from ...api import read
 from ...api.errors import Locked
@@ -80,6 +80,23 @@ class AwaitedRun:
                 run_soon(session, job)
                 self.ask = False
         return RunOutcome.WAITING
+
+
+@dataclass(slots=True)
+class AwaitedRemovals:
+    """Jobs that are marked for removal. Proxmox VE tries each minute, and counts failures with those of copies.
+
+    :ivar earlier: by ID, the ``fail_count`` when a job was first seen marked and idle. Each later run is a removal.
+    """
+
+    earlier: dict[str, int] = field(default_factory=dict)
+
+    def has_failed(self, job: ReplicationJob) -> bool:
+        """Return whether an attempt to remove a marked job has failed. Call it at each poll."""
+        if not job.seen or job.running:
+            return False
+        earlier = self.earlier.setdefault(job.id, job.fail_count)
+        return job.fail_count > earlier
 
 
 def run_jobs(
