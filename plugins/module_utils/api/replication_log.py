@@ -5,7 +5,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any
 
 from ..model.replication.jobs import ReplicationJob
@@ -36,6 +36,12 @@ def log_lines(rows: Iterable[Mapping[str, Any]]) -> list[str]:
     if lines and lines[0].startswith("unable to open file"):
         return []
     return lines
+
+
+def shows_failed_removal(log: Collection[str]) -> bool:
+    """Return whether a log is that of a removal which has ended with an error."""
+    is_removal = any(line.startswith("start job removal") for line in log)
+    return is_removal and any(line.startswith("end replication job with error") for line in log)
 
 
 def cause_in_log(job: ReplicationJob, log: Iterable[str]) -> str:

@@ -74,3 +74,20 @@ def test_apply_reports_a_removal_that_fails_itself():
     lab = with_failing_run(["pve2", "pve3"])
     assert "The removal of the copy on pve2 failed" in apply_without_pve2(lab)["msg"]
     assert "start job removal" in str(lab.get("/nodes/pve1/replication/100-0/log"))
+
+
+def test_a_target_that_dies_during_a_run_is_not_waited_for():
+    lab = with_failing_run()
+    lab.cluster.power_off(lab.cluster.nodes["pve2"])
+    result = succeeds(lab, "replication_job", guest="100", state="absent", timeout=30)
+    assert "Proxmox VE removes it when pve2 is back" in " ".join(result["warnings"])
+
+
+def test_apply_names_the_cause_of_a_stuck_removal_without_waiting_for_another_attempt():
+    lab = with_failing_run(["pve2", "pve3"])
+    lab.delete("/cluster/replication/100-0")
+    lab.advance(135)
+    wanted = exported(lab)
+    wanted["replication_rules"][0]["schedule"] = "03:00"
+    result, _wrote = applied(lab, wanted, timeout=30)
+    assert "The removal of the copy on pve2 failed: no route to host" in result["msg"]

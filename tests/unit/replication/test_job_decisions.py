@@ -268,9 +268,8 @@ def test_the_wait_for_a_copy_ends_when_its_guest_node_or_job_is_gone(given, said
             "Another user canceled the removal of replication job 104-2 of 104 billing-db to pve2. Run this again.",
             [],
         ),
-        (row(remove_job="full", fail_count=1), [], "", []),
         (
-            row(remove_job="full", fail_count=2),
+            row(remove_job="full", fail_count=1),
             ["pve2"],
             "",
             ["Replication job 104-2 is marked for removal. Proxmox VE removes it when pve2 is back."],
@@ -278,9 +277,7 @@ def test_the_wait_for_a_copy_ends_when_its_guest_node_or_job_is_gone(given, said
     ],
 )
 def test_a_removal_is_awaited_unless_it_is_cancelled_or_needs_a_node_that_is_off(now, offline, said, warnings):
-    _message, replicator = polled(cluster(row(remove_job="full", fail_count=1)), plan([], job()))
-    replicator.session = cluster(now, offline=offline)
-    message = refusal(replicator.poll)
+    message, replicator = polled(cluster(now, offline=offline), plan([], job()))
     assert (message, replicator.warnings, replicator.over) == (said, warnings, bool(warnings))
 
 

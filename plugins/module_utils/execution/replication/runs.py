@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 
 from ...api import read
 from ...api.errors import Locked
+from ...api.replication_log import read_job_log, shows_failed_removal
 from ...api.session import Session
 from ...common.ignoring import ignoring
 from ...common.quantity import format_short_list
@@ -86,17 +87,18 @@ class AwaitedRun:
 class AwaitedRemovals:
     """Jobs that are marked for removal. Proxmox VE tries each minute, and counts failures with those of copies.
 
-    :ivar earlier: by ID, the ``fail_count`` when a job was first seen marked and idle. Each later run is a removal.
+    :ivar earlier: by ID, the ``fail_count`` when a job was first seen marked and idle. Each later run is a removal,
+        also one that fails before its log says so.
     """
 
     earlier: dict[str, int] = field(default_factory=dict)
 
-    def has_failed(self, job: ReplicationJob) -> bool:
-        """Return whether an attempt to remove a marked job has failed. Call it at each poll."""
-        if not job.seen or job.running:
+    def has_failed(self, session: Session, job: ReplicationJob) -> bool:
+        """Return whether the last run of a marked job has failed, and was a removal."""
+        if job.running or not job.fail_count:
             return False
         earlier = self.earlier.setdefault(job.id, job.fail_count)
-        return job.fail_count > earlier
+        return job.fail_count > earlier or shows_failed_removal(read_job_log(session, job))
 
 
 def run_jobs(
