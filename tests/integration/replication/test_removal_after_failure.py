@@ -91,3 +91,11 @@ def test_apply_names_the_cause_of_a_stuck_removal_without_waiting_for_another_at
     wanted["replication_rules"][0]["schedule"] = "03:00"
     result, _wrote = applied(lab, wanted, timeout=30)
     assert "The removal of the copy on pve2 failed: no route to host" in result["msg"]
+
+
+def test_without_its_log_a_failing_removal_is_reported_after_the_next_attempt():
+    lab = with_failing_run()
+    lab.cluster.faults.add({"match": {"path": "replication/.*/log"}, "effect": {"status": 500, "reason": "no log"}})
+    began = lab.now
+    assert "could not be removed" in fails(lab, "replication_job", guest="100", state="absent")
+    assert 60 < lab.now - began < 150

@@ -87,8 +87,8 @@ class AwaitedRun:
 class AwaitedRemovals:
     """Jobs that are marked for removal. Proxmox VE tries each minute, and counts failures with those of copies.
 
-    :ivar earlier: by ID, the ``fail_count`` when a job was first seen marked and idle. Each later run is a removal,
-        also one that fails before its log says so.
+    :ivar earlier: by ID, the first ``fail_count`` of a marked job that was judged. Each later run is a removal, also
+        one that fails before its log says so.
     """
 
     earlier: dict[str, int] = field(default_factory=dict)
