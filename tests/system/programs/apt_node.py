@@ -79,3 +79,8 @@ def hold_lock(root, path, until):
         f"os.system({f'touch /run/held; until {until}; do sleep 0.2; done'!r})\n",
     )
     root.sh("setsid -f python3 /opt/lock.py >/dev/null 2>&1; until rm /run/held; do sleep 0.1; done")
+
+
+def hold_dpkg_lock(root):
+    """Hold the lock of dpkg until an installation has waited for it. Now and then, apt waits without saying so."""
+    hold_lock(root, "/var/lib/dpkg/lock-frontend", "pgrep -f '^[^ ]*apt-get .*--fix-broken dist-upgrade' && sleep 3")

@@ -14,6 +14,7 @@ from tests.integration.packages import updates
 from tests.system.programs.apt_node import (
     KERNEL,
     NODE,
+    hold_dpkg_lock,
     hold_lock,
     installed_root,
     lab,
@@ -141,7 +142,7 @@ def test_a_broken_installation_is_reported_and_then_repaired(lab, root, hook, sc
 def test_locks_are_waited_for(lab, root):
     root.write("/usr/local/bin/apt-get", '#!/bin/sh\n/usr/bin/apt-get "$@" || { touch /run/refused; exit 100; }\n')
     hold_lock(root, "/var/lib/apt/lists/lock", "[ -e /run/refused ]")
-    hold_lock(root, "/var/lib/dpkg/lock-frontend", "grep -qr 'Waiting for cache lock' /var/log")
+    hold_dpkg_lock(root)
     assert packages(lab, root, "installed")["version"] == "9.2.11"
     assert (root.path / "run/refused").exists()
 

@@ -12,7 +12,7 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.restart import COMMAND
 from pve_lab.node_hosts import write
 from tests.helpers.harness import play, running_lab, webhook
-from tests.system.programs.apt_node import NODE, hold_lock, installed_root
+from tests.system.programs.apt_node import NODE, hold_dpkg_lock, installed_root
 from tests.system.programs.waiting import until
 
 pytestmark = pytest.mark.long
@@ -133,7 +133,7 @@ def test_the_node_stays_out_of_service_until_a_job_finishes_it(lab, root, upgrad
         assert held(lab) == ("maintenance", ["OSD_FLAGS"])
         root.sh("rm -f /filler")
 
-    hold_lock(root, "/var/lib/dpkg/lock-frontend", "grep -qr 'Waiting for cache lock' /var/log")
+    hold_dpkg_lock(root)
     root.write("/hooks/pve-manager.preinst", CUT)
     assert "cannot be reached by SSH" in upgrade("cannot be reached by SSH")
     assert held(lab) == ("maintenance", ["OSD_FLAGS"])
