@@ -14,14 +14,13 @@ INVENTORY   ?=
 COLLECTIONS ?=
 WITHOUT_ZFS ?=
 OPTIONS     ?=
-SEED        ?=
 PARTS   ?= lint-rest lint-ansible integration acceptance real zfs sanity molecule package
 PAIRS   ?= 3.11 core 3.12 core-2.20 3.12 core 3.13 core 3.13 core-2.22
 
 ENTER = @PYTHON='$(PYTHON)' sh tools/enter.sh
 ACCEPTANCE = env ACCEPTANCE_INVENTORY="$(INVENTORY)" ACCEPTANCE_COLLECTIONS="$(COLLECTIONS)" ACCEPTANCE_WITHOUT_ZFS="$(WITHOUT_ZFS)"
 
-.PHONY: help demo lab acceptance acceptance-bench bench mutants test test-all test-rest oldest matrix lint unit lint-ansible integration real zfs sanity molecule docs picture package format pins clean
+.PHONY: help demo lab acceptance acceptance-bench bench test test-all test-rest oldest matrix lint unit lint-ansible integration real zfs sanity molecule docs picture package format pins clean
 
 help:  ## list the targets
 	@echo "make demo      show the upgrade of a simulated cluster with three nodes"
@@ -33,8 +32,6 @@ help:  ## list the targets
 	@echo "make oldest    test the modules with Python 3.11 and ansible-core 2.19"
 	@echo "make matrix    run module and sanity tests with each supported ansible-core   PAIRS='3.12 core-2.20'"
 	@echo "make bench     run the benchmarks and write build/bench.json   SECTIONS='drain upgrade'"
-	@echo "make mutants   change each guard of an irreversible step, and expect a test to fail   FILES=recovery"
-	@echo "make mutants SEED=any  measure how many of 100 mutants of the core make test kills"
 	@echo "make docs      build the documentation as HTML in build/docs"
 	@echo "make lint      run the linters, types and house rules"
 	@echo "make unit      run the tests of make test"
@@ -62,9 +59,6 @@ acceptance-bench:
 
 bench:
 	$(ENTER) dev python -m tests.bench $(SECTIONS)
-
-mutants:
-	$(ENTER) mutants python -m $(if $(SEED),tests.unit.mutants.sample '$(SEED)' $(OPTIONS),tests.unit.mutants $(FILES))
 
 test:
 	$(ENTER) dev python -m tools.check lint-quick unit

@@ -4,7 +4,7 @@
 
 ``python -m tools.enter PROFILE COMMAND...`` runs under any Python from 3.11 with nothing installed. PROFILE names the
 requirements: ``demo`` (requirements/demo.txt) or ``dev`` (requirements/dev.txt, which includes the former), which share
-an environment with ``mutants``;
+an environment;
 ``core`` (requirements/core.txt), what tests of modules need, with the ansible-core of constraints.txt;
 ``core-2.20`` and ``core-2.22``, the same with what the constraints of that name say instead; ``field``
 (requirements/field.txt), the programs that a collection meets elsewhere, whose own requirements do not go together with
@@ -56,7 +56,6 @@ PROFILES = {
     for profile in (
         Profile("demo", "requirements/demo.txt"),
         Profile("dev", "requirements/dev.txt", includes="demo"),
-        Profile("mutants", "requirements/mutants.txt", includes="dev"),
         Profile("core", "requirements/core.txt", "core"),
         Profile("core-2.20", "requirements/core.txt", "core-2.20", instead="requirements/constraints-2.20.txt"),
         Profile("core-2.22", "requirements/core.txt", "core-2.22", instead="requirements/constraints-2.22.txt"),

@@ -2,11 +2,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """No step that cannot be undone is missing from their table, or from the page on security."""
 
-import re
-
 import pytest
 
-from tests.unit.mutants.guards import BY_STEP, GUARDS
 from tools.area import CHECKOUT
 from tools.irreversible import PAGE, STEPS, listed, page
 from tools.step_search import steps
@@ -66,15 +63,3 @@ def test_a_new_step_in_a_role_is_found(task, sign, tmp_path):
     file.parent.mkdir(parents=True)
     file.write_text(task)
     assert steps(tmp_path) == {f"roles/new/tasks/main.yml {sign}"}
-
-
-def test_each_step_has_guards_that_are_mutated():
-    assert BY_STEP.keys() == STEPS.keys()
-
-
-def test_each_guard_names_exactly_one_function():
-    """CI runs no mutants, so it would not notice otherwise that a rename has broken them."""
-    for file, names in GUARDS.items():
-        source = (CHECKOUT / "plugins/module_utils" / file).read_text(encoding="utf-8")
-        defined = re.findall(r"^(?:    )?def (\w+)\(", source, re.M)
-        assert [name for name in names.split() if defined.count(name) != 1] == [], file

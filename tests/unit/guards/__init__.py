@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Each objection of a guard on its own, with the least that it needs around it. ``make mutants`` tries these first."""
+"""Each objection of a guard on its own, with the least that it needs around it."""
 
 import re
 
