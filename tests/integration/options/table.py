@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A row for each option of the core modules: what differs from a run without it, or the test that shows that."""
+"""Rows for the options of the core modules: what differs from a run without the option."""
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
@@ -173,19 +173,6 @@ WITH_HA = {"guests": CLUSTER["guests"] | {101: {"disk": "nas:1G", "ha": True}}}
 FAILED_HOST = {"failed": True, "failure": {"kind": "node_unreachable"}, "msg": "no route to host"}
 OWN_RULE = {"id": "no-web", "message": "{name} exists", "expression": "guests[?name=='web']"}
 
-CONNECTION = {
-    "api_host": "integration/api/test_inventory_login.py::test_the_task_has_to_choose_between_clusters",
-    "api_port": "integration/api/test_addresses.py::test_root_on_a_node_needs_no_credentials",
-    "api_user": "integration/api/test_inventory_login.py::test_no_credential_falls_back_to_root",
-    "api_password": "integration/api/test_inventory_login.py::test_no_credential_falls_back_to_root",
-    "api_token_id": "integration/api/test_inventory_login.py::test_no_credential_falls_back_to_root",
-    "api_token_secret": "integration/api/test_inventory_login.py::test_no_credential_falls_back_to_root",
-    "validate_certs": "integration/api/test_tls.py::test_only_who_says_so_goes_without",
-    "ca_path": "integration/api/test_tls.py::test_the_ca_that_is_named_counts_whatever_the_environment_says",
-    "api_timeout": "integration/api/test_invalid_answers.py::test_a_host_that_never_ends_its_answer_is_given_up",
-}
-"""All modules share these options, and the code that reads them."""
-
 TABLE = {
     "migrate": {
         "guest": Row("101", node_of(101), "pve1", "pve2"),
@@ -211,7 +198,6 @@ TABLE = {
         ),
         "target_storage": Row("fast", storages, "tank nas", "fast nas"),
         "with_conntrack_state": Row(True, sent("with-conntrack-state"), None, "1"),
-        "trim": "integration/checks/test_thin_pools.py::test_each_command_trims_on_request_or_says_the_cost",
         "stop_timeout": Row("7m", sent("timeout"), None, "420", {"guest": "200"}),
         "restart_timeout": Row("8m", sent("timeout"), None, "480", {"guest": "200"}),
         "sync_first": Row(True, lambda run: len(run.writes), 1, 2, guest=REPLICA),

@@ -10,7 +10,7 @@ import pytest
 from tests.helpers.ha_rules import places
 from tests.helpers.wire import scratch
 from tests.integration.options.runs import run, start
-from tests.integration.options.table import CLUSTER, OK, USUAL, Row
+from tests.integration.options.table import CLUSTER, OK, USUAL
 from tests.integration.options.values_table import all_rows
 
 VOLUMES = {"scsi0": "rootfs", "scsi1": "mp0"}
@@ -54,7 +54,7 @@ ROWS = [
     for module, options in all_rows().items()
     for option, rows in options.items()
     for number, row in enumerate(rows)
-    if isinstance(row, Row) and option != "guest" and "guest" not in row.options and row.ends[1] == OK
+    if option != "guest" and "guest" not in row.options and row.ends[1] == OK
     if option not in NOT_FOR[kind.__name__].get(module, "").split()
 ]
 

@@ -6,7 +6,6 @@ import pytest
 
 from tests.helpers.wire import scratch
 from tests.integration.options.runs import run, start
-from tests.integration.options.table import Row
 from tests.integration.options.values_table import all_rows
 
 ROWS = [
@@ -14,7 +13,6 @@ ROWS = [
     for module, options in all_rows().items()
     for option, rows in options.items()
     for number, row in enumerate(rows)
-    if isinstance(row, Row)
 ]
 
 

@@ -9,14 +9,13 @@ import pytest
 from tests.helpers.wire import scratch
 from tests.integration.options.runs import run, start
 from tests.integration.options.table import OK
-from tests.integration.options.ways_table import WAYS, Way
+from tests.integration.options.ways_table import WAYS
 
 ROWS = {
     f"{file}-{option}-{number}": way
     for file, options in WAYS.items()
     for option, ways in options.items()
     for number, way in enumerate(ways)
-    if isinstance(way, Way)
 }
 
 

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A row for each option that a message of the core names, by file: the ways out, or the test that takes one.
+"""The ways out that messages of the core name, by file and option.
 
 Options that are set together share a key.
 """
@@ -31,9 +31,6 @@ from tests.integration.options.table import (
 )
 from tests.integration.options.values_table import CONTAINER, fail_jobs, image_format, power_off
 
-MENTION = "The message only mentions the option."
-ELSEWHERE = "The option is that of a command outside the core."
-
 
 @dataclass(frozen=True)
 class Way:
@@ -55,10 +52,6 @@ class Way:
     cluster: dict = field(default_factory=dict)
     before: Callable = id
     first: tuple = ()
-
-
-def by_test(file, name):
-    return f"integration/{file}::{name}"
 
 
 def migration(says, change, options=(), **more):
@@ -171,13 +164,7 @@ WAYS = {
             )
         ]
     },
-    "checks/condition.py": {
-        "accept": by_test(
-            "drain/test_vm_crashes.py", "test_whoever_accepts_it_by_name_goes_on_to_the_targets_that_are_left"
-        )
-    },
     "checks/corosync_link.py": {
-        "link_mbit": MENTION,
         "bwlimit parallel parallel_target": [
             Way(
                 "migrate",
@@ -191,12 +178,6 @@ WAYS = {
         ],
     },
     "checks/cpu.py": {"mode": [migration("(mode=restart)", RESTART, guest={"cpu": "host"}, cluster=AMD)]},
-    "checks/devices.py": {
-        "accept": by_test(
-            "power/test_shutdown_checks.py",
-            "test_a_vm_with_a_directory_of_its_node_leaves_with_consent_and_returns_without",
-        )
-    },
     "checks/disks.py": {
         "delete": [
             disks(
@@ -222,29 +203,11 @@ WAYS = {
             )
         ]
     },
-    "checks/finding.py": {
-        "accept": by_test("checks/test_blocking_findings.py", "test_an_unsure_refusal_names_what_to_accept")
-    },
-    "checks/formats.py": {
-        "delete": "It is for local storage of third parties, which the lab does not have.",
-        "target_storage": by_test(
-            "checks/test_failure_causes.py", "test_a_container_changes_its_type_of_storage_by_the_way_that_is_named"
-        ),
-    },
     "checks/layout.py": {
         "replicas": [
             Way("guest_layout", "with replicas: []", {"replicas": []}, copies, [], {"replicas": ["pve1"]}, REPLICA)
         ]
     },
-    "checks/left_behind.py": {"delete": ELSEWHERE},
-    "checks/lifelines.py": {
-        "accept": by_test(
-            "power/test_shutdown_checks.py",
-            "test_the_controller_container_needs_one_consent_to_migrate_and_two_to_move_its_disk",
-        )
-    },
-    "checks/locks.py": {"delete": ELSEWHERE},
-    "checks/migration_network.py": {"migration_network": MENTION},
     "checks/node_dependencies.py": {
         "accept": [
             migration(
@@ -254,14 +217,6 @@ WAYS = {
                 cluster=with_guests({200: {"type": "ct", "config": BIND_MOUNT}}),
             )
         ]
-    },
-    "checks/nodes.py": {
-        "accept": by_test(
-            "checks/test_consents.py", "test_the_consent_for_maintenance_mode_does_not_open_a_drained_node"
-        )
-    },
-    "checks/old_replicas.py": {
-        "state": by_test("storage/test_disks_and_replicas.py", "test_a_disk_does_not_return_beside_its_old_replica")
     },
     "checks/pause.py": {
         "max_pause": [
@@ -286,7 +241,6 @@ WAYS = {
             )
         ]
     },
-    "checks/remote.py": {"target_storage": ELSEWHERE},
     "checks/replication.py": {
         "repair": [
             Way(
@@ -322,7 +276,6 @@ WAYS = {
         ]
     },
     "checks/restarts.py": {
-        "max_down": MENTION,
         "proof": [
             Way(
                 "migrate",
@@ -373,9 +326,6 @@ WAYS = {
             )
         ]
     },
-    "checks/stale_pages.py": {
-        "accept": by_test("guards/test_stale_pages.py", "test_without_a_shell_only_the_return_is_refused")
-    },
     "checks/storage.py": {
         "delete": [migration("(move_disk with delete: true)", {}, guest=HA, cluster=ONLY_ON_PVE1, first=[TO_SHARED])],
         "target_storage": [
@@ -387,20 +337,13 @@ WAYS = {
                 cluster=with_storage("fast", **POOL, pool="fast", nodes=["pve1"]),
             ),
         ],
-        "disk": MENTION,
         "with_local_disks": [
             migration("set with_local_disks: true", {"with_local_disks": True}, {"with_local_disks": False})
         ],
     },
-    "checks/storage_servers.py": {
-        "accept": by_test("power/test_storage_servers.py", "test_a_server_is_not_shut_down_to_move_its_disks")
-    },
-    "execution/executor/journal.py": {"state": ELSEWHERE},
-    "execution/executor/maintenance.py": {"api_host": ELSEWHERE},
     "execution/executor/migrate.py": {
         "wait": [migration("Omit one of them", {"wait": None}, {"trim": True, "wait": False})]
     },
-    "execution/executor/moves.py": {"timeout": ELSEWHERE},
     "execution/executor/requested.py": {
         "timeout": [
             migration(
@@ -420,7 +363,6 @@ WAYS = {
         "wait": [migration("needs wait: true", {"wait": True}, RESTART | {"wait": False})],
     },
     "execution/guest/proofs.py": {
-        "max_down": MENTION,
         "proof_by_tag": [
             migration(
                 "use proof_by_tag",
@@ -463,14 +405,7 @@ WAYS = {
             ),
         ],
     },
-    "checks/replica_loss.py": {
-        "cleanup": by_test(
-            "replication/test_protected_replicas.py",
-            "test_the_replica_of_a_guest_without_its_disk_only_goes_with_consent",
-        )
-    },
     "execution/layout/rehearsal.py": {
-        "node": by_test("layout/test_after_events.py", "test_without_node_a_list_that_fits_a_failover_is_refused"),
         "replicas": [
             Way(
                 "guest_layout",
@@ -491,7 +426,6 @@ WAYS = {
         ],
     },
     "execution/layout/request.py": {
-        "bwlimit": MENTION,
         "replicas": [
             Way("guest_layout", "with replicas: []", {"replicas": []}, copies, [], {"replicas": [""]}, REPLICA)
         ],
@@ -531,7 +465,6 @@ WAYS = {
         "mode": [migration("with mode=restart", RESTART, {"max_pause": "500ms"}, guest=BUSY)],
     },
     "execution/move/outcome.py": {
-        "max_pause": MENTION,
         "timeout": [
             migration("run this again to resume, or raise timeout", LONGER, SLOW | {"timeout": "30s"}),
             migration("To wait longer, raise timeout", LONGER, SLOW | {"timeout": "30s", "on_timeout": "cancel"}),
@@ -567,9 +500,6 @@ WAYS = {
         ]
     },
     "execution/move/targets.py": {"mode": [migration("or use mode online", {"mode": "online"}, {"mode": "offline"})]},
-    "execution/move/thin_space.py": {
-        "trim": by_test("checks/test_thin_pools.py", "test_each_command_trims_on_request_or_says_the_cost")
-    },
     "execution/move/way_back.py": {
         "target_storage": [
             Way(
@@ -682,7 +612,6 @@ WAYS = {
         ],
     },
     "execution/replication/request.py": {
-        "enabled": MENTION,
         "repair": [
             Way(
                 "replication_job",
@@ -705,10 +634,7 @@ WAYS = {
                 guest=REPLICA,
             )
         ],
-        "sync_now": MENTION,
-        "wait_for_sync": MENTION,
     },
-    "execution/storage/drain_storage.py": {"timeout": ELSEWHERE},
     "execution/storage/facts.py": {
         "format": [disks("Omit format", {"format": None}, "fast nas tank", {"storage": "fast", "format": "qcow2"})]
     },
@@ -725,12 +651,8 @@ WAYS = {
             )
         ]
     },
-    "execution/storage/job_guard.py": {
-        "accept": by_test("storage/test_jobs_during_moves.py", "test_without_a_gap_the_consent_lets_a_container_move")
-    },
     "execution/storage/move_disk.py": {
         "timeout": [disks("To wait longer, raise timeout", LONGER, "local nas tank", SLOW | {"timeout": "30s"})],
-        "wait": MENTION,
     },
     "execution/storage/prepare.py": {
         "format": [
@@ -743,9 +665,6 @@ WAYS = {
                 CONTAINER | {"disk": "all", "storage": "fast", "format": "raw", "allow_stop": True},
             )
         ]
-    },
-    "execution/storage/replicas.py": {
-        "accept": by_test("replication/test_failover_kept.py", "test_a_token_that_may_not_run_jobs_needs_the_consent")
     },
     "execution/storage/request.py": {
         "format": [
@@ -789,8 +708,6 @@ WAYS = {
             ),
         ]
     },
-    "execution/storage/zfs_standard.py": {"state": ELSEWHERE, "target_storage": MENTION},
-    "execution/storage/zfs_storage.py": {"api_host": ELSEWHERE},
     "planning/placement/budgets.py": {
         "max_down": [migration("Raise max_down", {"max_down": {"dns": 1}}, CONTAINER | {"max_down": {"dns": 0}})]
     },
@@ -820,15 +737,6 @@ WAYS = {
     },
     "planning/placement/moves.py": {
         "mode": [migration("Use mode: restart", RESTART, CONTAINER | {"mode": "online"})],
-        "target_storage": MENTION,
-    },
-    "planning/placement/plan_findings.py": {"bwlimit": MENTION},
-    "planning/placement/rate_limit.py": {"bwlimit": MENTION},
-    "planning/placement/refusal.py": {"state": ELSEWHERE},
-    "planning/placement/verdict.py": {"state": ELSEWHERE},
-    "planning/placement/ways.py": {"max_down": MENTION},
-    "planning/replication/repair.py": {
-        "discard": by_test("replication/test_replica_repair.py", "test_without_room_for_both_it_names_discard")
     },
     "planning/replication/replica_set.py": {
         "state": [

@@ -4,7 +4,7 @@
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.execution.drain import record
+from ansible_collections.pve.mobility.plugins.module_utils.execution.drain import record, unfinished
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.request import DrainRequest, ModeOptions
 from ansible_collections.pve.mobility.plugins.module_utils.model.records.record import (
     WorkRecord,
@@ -53,3 +53,7 @@ def test_when_the_role_chooses_and_switches_maintenance_mode(mode, pinned, requi
         "pve1", Policy(pinned=pinned), mode=mode, require_empty=require_empty, maintenance=maintenance
     )
     assert (request.chooses_mode, request.switches_mode) == flags
+
+
+def test_the_command_has_each_option_that_a_drain_must_be_resumed_with():
+    assert unfinished._DRAIN_VARIABLES.keys() == DrainRequest("pve1").binding_options.keys()
