@@ -34,6 +34,7 @@ def parse_options():
     parser.add_argument("--seed", default="0", help="chooses the sample, or the first drawn cluster and call")
     parser.add_argument("--drawn", type=int, default=0, metavar="N", help="instead, work on so many drawn clusters")
     parser.add_argument("--calls", type=int, default=0, metavar="N", help="instead, make so many drawn calls")
+    parser.add_argument("--features", type=int, default=0, metavar="N", help="instead, so many cases of each feature")
     parser.add_argument("--runs", action="store_true", help="instead, play the named runs, such as 7/drain or 7/call")
     parser.add_argument("--quiet", action="store_true", help="only print a line for those drawn runs that are wrong")
     parser.add_argument("--list", action="store_true", help="only print the names of the rows or runs")
@@ -47,11 +48,12 @@ def parse_options():
     options = parser.parse_args()
     if options.exact and (options.logins or not options.beside):
         parser.error("--exact needs --beside, and does not work with --logins")
-    if options.exact and not (options.drawn or options.calls or options.runs):
-        options.drawn, options.calls = exact.CLUSTERS, exact.CALLS
-    options.is_table = not (options.drawn or options.calls or options.runs or options.logins)
+    has_runs = options.drawn or options.calls or options.features or options.runs
+    if options.exact and not has_runs:
+        options.drawn, options.calls, options.features = exact.CLUSTERS, exact.CALLS, exact.FEATURES
+    options.is_table = not (has_runs or options.exact or options.logins)
     if options.beside and options.is_table:
-        parser.error("--beside needs --drawn, --calls, --runs or --logins")
+        parser.error("--beside needs --drawn, --calls, --features, --runs or --logins")
     folders = [options.checkout or ".", *(options.beside if options.exact else ())]
     for release in [*options.beside, options.checkout or "."]:
         if not (release in folders and Path(release).is_dir()) and not commit_of(release):
@@ -98,6 +100,8 @@ def chosen_runs(options):
         names = list(filter(runs.is_compared, names))
     if options.drawn and options.beside:
         names = dict.fromkeys([*names, *ALWAYS_COMPARED])
+    if options.features:
+        names = [*names, *runs.names_of_features(options.features, int(options.seed))]
     return [name for name in names if is_named(name, options) and fnmatchcase(name, f"*/{options.command}")]
 
 

@@ -13,7 +13,7 @@ from tests.integration.witness.events import file_of, load_events
 from tests.integration.witness.releases import Kept
 from tools.area import CHECKOUT
 
-CLUSTERS, CALLS = 40, 150
+CLUSTERS, CALLS, FEATURES = 40, 150, 10
 """The size of the comparison, unless the command names another."""
 _ENVIRONMENT = {"PYTHONHASHSEED": "0", "COLUMNS": "100", "TZ": "UTC"}
 """The order of a set, the width of the terminal and the time zone show in the output."""

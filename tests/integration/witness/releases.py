@@ -26,10 +26,17 @@ COMMITS = {
 }
 LAST = list(COMMITS)[-1]
 KEPT = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "pve.mobility/witness")
-_HELPERS = ("as_user", "by_token", "client", "inprocess", "lab_host", "session", "uneven", "wire", "worker")
+_HELPERS = (
+    *("as_user", "by_token", "client", "inprocess", "lab_host", "offsite_site"),
+    *("session", "two_clusters", "uneven", "wire", "worker"),
+)
 _STAGE = (
     "lab/pve_lab/**/*.py",
+    "lab/pve_lab/clusters/*.yml",
     "tests/integration/witness/*.py",
+    "tests/integration/chaos/remote.py",
+    "tests/integration/imports/esxi.py",
+    *(f"tests/integration/layout/{name}.py" for name in ("draw_crowds", "events", "marks", "past", "wishes")),
     "tests/integration/predictions/draw*.py",
     "tests/integration/predictions/twists*.py",
     *(f"tests/helpers/{name}.py" for name in _HELPERS),

@@ -23,9 +23,9 @@ from tests.integration.witness.world import World
 class Run:
     """:ivar refusal: why work was refused, or has failed without any harm."""
 
-    def __init__(self, layout, login, show):
+    def __init__(self, layout, login, show, lab=None):
         self.layout, self.login, self.show = layout, login, show
-        self.world = World(layout)
+        self.world = World(layout, lab=lab)
         self.lab, self.cluster = self.world.lab, self.world.cluster
         self.harms, self.tasks, self.seen = [], [], {}
         self.is_finished, self.refusal = False, ""
@@ -54,6 +54,10 @@ class Run:
     def _say(self, text):
         if self.show:
             print(f"{self.lab.now:7.1f} s  {text}")
+
+    def note_command(self, node, words):
+        """Note a command of a module that runs on a node. A transcript replaces this."""
+        self._say(f"{node}: {' '.join(words)}")
 
     def _user(self):
         return User(self.world, self._say, self.login, self.tasks, self.mishap)

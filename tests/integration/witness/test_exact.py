@@ -78,24 +78,48 @@ def test_a_new_read_stands_for_later_reads():
     assert kinds([RUN[0], *reads, *RUN[1:]]) == ["new: request GET /version"]
 
 
+OF_DRAINS = "1003/drain 7/throttled 4/upgrade"
+OF_FEATURES = "calm/layouts due+fails/apply 4/drain_storage 4/remote_migrate 1/import_wave 2/offsite"
 PLANTED = {
-    "nothing": ("execution/drain/drain.py", "", "", ""),
-    "a changed message": ("execution/drain/result.py", '} migrated"', '} sent"', "[- migrated-]{+ sent+}"),
-    "a lost warning": ("execution/drain/drain.py", "+= describe_borrowed(work.record)", "+= []", "gone: result warn"),
+    "nothing": (f"{OF_DRAINS} {OF_FEATURES}", "execution/drain/drain.py", "", "", ""),
+    "a changed message": (OF_DRAINS, "execution/drain/result.py", '} migrated"', '} sent"', "[- migrated-]{+ sent+}"),
+    "a lost warning": (
+        OF_DRAINS,
+        "execution/drain/drain.py",
+        "+= describe_borrowed(work.record)",
+        "+= []",
+        "gone: result warn",
+    ),
+    "a wait that ignores a failed job": (
+        "due+fails/replication_policy",
+        "execution/replication/runs.py",
+        "return RunOutcome.FAILED",
+        "pass",
+        "1 of 1 runs differ",
+    ),
+    "another command on a node": (
+        "2/offsite",
+        "execution/offsite/restore_guest.py",
+        '["zfs", "send", ',
+        '["zfs", "send", "-c", ',
+        "changed: SSH command",
+    ),
     "a dropped parameter": (
+        OF_DRAINS,
         "execution/move/start.py",
         'params["bwlimit"] = working_limit(request.bwlimit)',
         "pass",
         "[- bwlimit=",
     ),
 }
+"""The runs to play, a file, a text in it, its replacement, and what the comparison has to show."""
 
 
 @pytest.mark.long
 @pytest.mark.always
 @pytest.mark.parametrize("name", sample(PLANTED, 1))
 def test_a_planted_change_is_shown(tmp_path, name):
-    file, old, new, shown = PLANTED[name]
+    runs, file, old, new, shown = PLANTED[name]
     for part in ("meta", "playbooks", "plugins", "roles", "tests/helpers"):
         shutil.copytree(CHECKOUT / part, tmp_path / part)
     shutil.copy(CHECKOUT / "galaxy.yml", tmp_path)
@@ -104,6 +128,6 @@ def test_a_planted_change_is_shown(tmp_path, name):
     assert old in text
     source.write_text(text.replace(old, new), encoding="utf-8")
     command = [sys.executable, "-m", "tests.integration.witness", "--exact", f"--checkout={tmp_path}", "--beside=."]
-    command += ["--runs", "1003/drain", "7/throttled", "4/upgrade"]
+    command += ["--runs", *runs.split()]
     done = subprocess.run(command, cwd=CHECKOUT, capture_output=True, text=True, check=False)
     assert (done.returncode, shown in done.stdout) == (int(bool(shown)), True), done.stdout + done.stderr

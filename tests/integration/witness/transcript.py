@@ -26,6 +26,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.clock import Cloc
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import MobilityError
 from ansible_collections.pve.mobility.plugins.module_utils.work import owner
 from tests.helpers.client import Lab
+from tests.helpers.inprocess import LineHost
 from tests.helpers.lab_host import LabHost
 from tests.helpers.upgrade_job import Job
 from tests.helpers.worker import run_task
@@ -65,16 +66,24 @@ class Transcript:
     def recording(self):
         request, run, say = Lab.request, LabHost.run, self.run._say
         watched, checked, step = User._watched, Controller.checked, Job.step
+        shell = LineHost.shell
 
         def send(lab, method, path, params=None, **more):
             words = [f"{name}={_unpacked(str(value))}" for name, value in (params or {}).items()]
             self.add(REQUEST, " ".join([method, path, *words, f"via {more.get('node')}"]))
             return request(lab, method, path, params, **more)
 
+        def note_command(node, words):
+            self.add(SSH, " ".join([f"{node}:", *words]))
+
         def run_commands(host, *commands):
             for command in commands:
-                self.add(SSH, " ".join([f"{host.name}:", *command]))
+                note_command(host.name, command)
             return run(host, *commands)
+
+        def run_line(host, session, node, line):
+            note_command(host.name, [line])
+            return shell(host, session, node, line)
 
         def watch(user, command, options):
             self.command = command
@@ -102,6 +111,8 @@ class Transcript:
         with ExitStack() as stack:
             stack.enter_context(mock.patch.object(Lab, "request", send))
             stack.enter_context(mock.patch.object(LabHost, "run", run_commands))
+            stack.enter_context(mock.patch.object(LineHost, "shell", run_line))
+            stack.enter_context(mock.patch.object(self.run, "note_command", note_command))
             stack.enter_context(mock.patch.object(User, "_watched", watch))
             stack.enter_context(mock.patch.object(Controller, "checked", check))
             stack.enter_context(mock.patch.object(Job, "step", take_step))
@@ -151,7 +162,7 @@ def record(name, run):
 
 def record_all(names, folder, login=None):
     """Write a file for each run. Each has a process of its own, so that it does not depend on those before it."""
-    _load_collection()
+    _load_collection(names)
     children, failures = set(), 0
     for name in names:
         drawn = runs.draw(name)
@@ -167,11 +178,14 @@ def record_all(names, folder, login=None):
     return int(failures > 0)
 
 
-def _load_collection():
+def _load_collection(names):
     """Load once what each run needs."""
     for module in pkgutil.walk_packages(module_utils.__path__, f"{module_utils.__name__}."):
         import_module(module.name)
-    for name in (*CORE, "drain"):
+    modules = [*CORE, "drain"]
+    if any(map(runs.is_of_feature, names)):
+        modules += import_module("tests.integration.witness.features").MODULES
+    for name in modules:
         run_task(name, {"no_such_option": 1})
 
 

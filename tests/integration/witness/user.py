@@ -19,6 +19,7 @@ from tests.integration.witness.goals import works
 from tests.integration.witness.outcome import Task, keys_of
 
 CORE = ("migrate", "move_disk", "replication_job", "preflight")
+_WITHOUT_ACTION = ("recover_node", "node_maintenance", "status_info")
 SSH_TIMEOUT = 10
 
 
@@ -50,10 +51,16 @@ class User(Controller):
         """Return the result of a task. :raises Failed: it has failed."""
         command = "return" if name == "drain" and options.get("state", "drained") != "drained" else name
         with self._watched(command, options | ({"check": True} if check else {})):
-            if name in (*CORE, "drain"):
+            if name not in _WITHOUT_ACTION:
                 self._result = self._by_action(name, options, check, (of_action or {}).get("mode"))
             else:
                 self._result = self.result_of(name, of_action, check, options)
+            return self.checked(self._result)
+
+    def call(self, command, work, **options):
+        """Return the result of a function that stands for a module. :raises Failed: it has failed."""
+        with self._watched(command, options):
+            self._result = work(**options)
             return self.checked(self._result)
 
     def upgrade(self, **variables):

@@ -24,16 +24,20 @@ _PLAIN_REQUEST = re.compile(
 
 
 class World:
-    """:ivar marks: the guest of each text that was written to a disk. :ivar history: time, deed and its arguments."""
+    """:ivar marks: the guest of each text that was written to a disk. :ivar history: time, deed and its arguments.
 
-    def __init__(self, layout, without=()):
+    :param lab: one that is ready, instead of a new one from the layout.
+    """
+
+    def __init__(self, layout, without=(), lab=None):
         self.layout, self.without = layout, without
-        self.lab = Lab.from_dict(layout, without)
+        self.lab = lab or Lab.from_dict(layout, without)
         self.cluster = self.lab.cluster
         self.marks, self.history = {}, []
         self.is_disturbed = False
-        self.write_data()
-        self.lab.advance(WARM_UP)
+        if lab is None:
+            self.write_data()
+            self.lab.advance(WARM_UP)
 
     def do(self, deed, *arguments):
         """Let something happen that the collection has no part in. :param deed: a method of this class."""
