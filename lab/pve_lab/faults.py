@@ -23,7 +23,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-PHASES = ("prepare", "disks", "memory", "switchover", "cleanup", "shutdown", "start")
+PHASES = ("prepare", "disks", "read", "memory", "switchover", "cleanup", "shutdown", "start")
 _USUAL_PHASE = {"warnings": "cleanup", "leave-lock": "cleanup", "leave-target-disk": "cleanup", "crash": "switchover"}
 
 

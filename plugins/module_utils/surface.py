@@ -24,6 +24,7 @@ from .api.session import Session
 from .api.trace import is_tracing
 from .api.writes import Writes
 from .argument_spec import Spec, describe_bad_value, normalize_options, with_checked_layouts, with_policy
+from .checks.consent import describe_allowed_losses
 from .common.ignoring import ignoring
 from .execution.grant_command import with_grant_command, with_grant_remedies
 from .execution.guest.identity import with_recognized_guests
@@ -124,6 +125,8 @@ def _result_of_work(spec: Spec, work: Work, call: Call) -> dict[str, Any]:
         return failure_result(error, session.written)
     except BUGS as bug:
         return bug_result(bug, session.written)
+    if result.get("changed"):
+        session.written.warnings += describe_allowed_losses(result.get("findings") or (), params.get("accept") or ())
     if session.written.warnings:
         result["warnings"] = list(dict.fromkeys([*result.get("warnings", ()), *session.written.warnings]))
     # A module that works on several guests returns its failure, and counts work that continues as a change.

@@ -120,3 +120,9 @@ def run_printed_repair(lab, text, **options):
     (command,) = set(re.findall(r"ansible-playbook pve\.mobility\.replicate(?: -e [\w=,]+)+", text))
     variables = dict(word.split("=") for word in shlex.split(command) if "=" in word)
     return succeeds(lab, "replication_job", features=["replication"], wait_for_sync=True, **variables, **options)
+
+
+def run_printed_job_command(lab, text, **login):
+    """Run the first ad hoc command for ``replication_job`` that a message prints."""
+    arguments = re.search(r"`ansible localhost -m pve\.mobility\.replication_job -a '([^']+)'`", text)[1]
+    return succeeds(lab, "replication_job", **dict(word.split("=") for word in arguments.split()), **login)

@@ -91,7 +91,7 @@ def _disk_exists(state: ClusterState, config: GuestConfig, disk: Disk, datasets:
         return None
     if datasets is not None:
         return name in datasets
-    if any(job.has_missed(name) for job in state.jobs_of(config.vmid)):
+    if any(job.missed_dataset == name for job in state.jobs_of(config.vmid)):
         return False
     return True if config.replicates(disk) and is_replicating(state, config.vmid) else None
 

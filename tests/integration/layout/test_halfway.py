@@ -51,6 +51,35 @@ def test_what_has_moved_is_replicated_when_the_shutdown_fails():
     assert running(kill(lab, seconds=600)) == [(100, "pve2")]
 
 
+def on_the_way_to_another_pool():
+    """No job can follow the guest, so its replica goes before the migration, which fails."""
+    storages = {
+        "tank": {"type": "zfspool", "pool": "tank", "nodes": ["pve1", "pve2"], "sparse": True},
+        "fast": {"type": "zfspool", "pool": "fast", "nodes": ["pve3", "pve4"], "sparse": True},
+    }
+    guest = {"node": "pve1", "memory": "1G", "disk": "tank:1G", "replicate": {"pve2": {"schedule": "*/5", "rate": 40}}}
+    lab = Lab.from_dict({"nodes": ["pve1", "pve2", "pve3", "pve4"], "storages": storages, "guests": {100: guest}})
+    lab.advance(90)
+    lab.cluster.faults.add({"task": "qmigrate", "phase": "disks", "effect": {"fail": "storage migration failed"}})
+    return lab
+
+
+def test_a_failed_migration_gives_the_guest_its_former_replica_again():
+    lab = on_the_way_to_another_pool()
+    message = fails(lab, "guest_layout", guest="100", node="pve3", storage="fast", replicas=["pve4"])
+    (job,) = lab.get("/nodes/pve1/replication")
+    assert (job["target"], job["schedule"], float(job["rate"])) == ("pve2", "*/5", 40) and job["last_sync"]
+    assert "no complete replica" not in message
+
+
+@pytest.mark.parametrize("replicas", [["pve4"], []])
+def test_a_failure_says_that_the_replica_is_gone(replicas):
+    lab = on_the_way_to_another_pool()
+    lab.cluster.faults.add({"task": "replicate", "phase": "disks", "effect": {"fail": "out of space"}})
+    message = fails(lab, "guest_layout", guest="100", node="pve3", storage="fast", replicas=replicas)
+    assert "has no complete replica now" in message
+
+
 def test_a_failure_names_the_lost_failover():
     lab = cluster({100: VM})
     with failing(lab, {"task": "replicate", "vmid": 100, "phase": "disks", "effect": {"fail": "out of space"}}):

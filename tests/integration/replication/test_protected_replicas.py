@@ -2,10 +2,22 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """No task deletes or overwrites a replica that has a guest's only or newest data, and no advice does."""
 
+import re
+from datetime import UTC, datetime
+
 import pytest
 
 from tests.helpers import drift_case
-from tests.helpers.by_token import failing, fails, run_printed_repair, sh, succeeds, task
+from tests.helpers.by_token import (
+    audit,
+    failing,
+    fails,
+    run_printed_job_command,
+    run_printed_repair,
+    sh,
+    succeeds,
+    task,
+)
 from tests.helpers.client import Lab
 from tests.helpers.recovery_case import bring_back, job_states, kill, recover
 from tests.helpers.wire import scratch
@@ -13,9 +25,11 @@ from tests.helpers.wire import scratch
 pytestmark = pytest.mark.plain_cluster("disks")
 
 TOKEN = {"features": ["everyday", "ha"], "shells": False}
+BLIND = {"features": ["replication"], "shells": False}
 LOGINS = pytest.mark.parametrize("login", [{}, TOKEN], ids=["root", "token"])
 DISK = "tank/vm-100-disk-0"
 RULE = {"type": "node-affinity", "resources": ["vm:100"], "nodes": ["pve1", "pve2"], "strict": True}
+ALLOWED = re.compile(r"accept=replica-newer-data allows this loss: [^.]*100 db[^.]* on pve1")
 RECOVER = "ansible-playbook pve.mobility.recover_node -e node=pve1"
 
 
@@ -104,9 +118,82 @@ def test_the_replica_of_a_guest_without_its_disk_only_goes_with_consent(login):
         assert "replica-only-copy" in fails(lab, "replication_job", guest="100", state="absent", check=check, **login)
         assert "replica-only-copy" in fails(lab, "guest_layout", guest="100", replicas=[], check=check, **login)
     assert DISK in sh(lab, "pve2", "zfs list -H -o name")
-    succeeds(lab, "replication_job", guest="100", state="absent", cleanup="keep", **login)
-    assert not job_states(lab) and DISK in sh(lab, "pve2", "zfs list -H -o name")
-    succeeds(misplaced(), "replication_job", guest="100", state="absent", accept=["replica-only-copy"], check=True)
+    run_printed_job_command(lab, fails(lab, "replication_job", guest="100", state="absent", **login), **login)
+    assert not job_states(lab) and has_replica(lab)
+
+
+def has_replica(lab):
+    return DISK in sh(lab, "pve2", "zfs list -H -o name")
+
+
+def test_an_accepted_removal_ends_although_the_guest_lacks_its_disk():
+    lab = misplaced()
+    result = succeeds(lab, "replication_job", guest="100", state="absent", accept=["replica-only-copy"])
+    assert not job_states(lab) and not has_replica(lab)
+    assert "accept=replica-only-copy allows this loss" in said(result)
+
+
+def test_a_removal_that_nobody_awaits_is_explained_with_a_command_that_ends_it():
+    lab = misplaced()
+    succeeds(lab, "replication_job", guest="100", state="absent", accept=["replica-only-copy"], wait=False)
+    lab.advance(300)
+    run_printed_job_command(lab, " ".join(found.remedy for found in audit(lab) if found.id.startswith("replica")))
+    assert not job_states(lab)
+
+
+def with_two_replicas(*, stopped=False, **settings):
+    """The job to pve2 is the one to remove. Without HA, no rule holds that up."""
+    jobs = {"pve2": {"schedule": "02:00", **settings}, "pve3": {"schedule": "02:00"}}
+    guest = {"node": "pve1", "memory": "1G", "disk": "tank:20G", "replicate": jobs, "running": not stopped}
+    storages = {"tank": {"type": "zfspool", "pool": "tank", "sparse": True, "size": "100G"}}
+    lab = Lab.from_dict({"nodes": ["pve1", "pve2", "pve3"], "storages": storages, "guests": {100: guest}})
+    lab.advance(90)
+    return lab
+
+
+def fail_on_a_bad_block(lab, *, is_bad=True):
+    """Let the job to pve2 fail after a run of more than ten minutes, with a line in its log for each second."""
+    error = "Input/output error" if is_bad else "Broken pipe"
+    lab.cluster.faults.add({"task": "replicate", "phase": "read", "effect": {"fail": error}})
+    lab.cluster.storages.find("tank:vm-100-disk-0", "pve1").dirty = 700_000_000
+    sh(lab, "pve1", "pvesr schedule-now 100-0")
+    while not lab.get("/nodes/pve1/replication/100-0/status")["fail_count"]:
+        lab.advance(20)
+    assert len(lab.get("/nodes/pve1/replication/100-0/log", {"limit": 0})) > 600
+
+
+@MODULES
+@pytest.mark.parametrize("is_retried", [False, True], ids=["between-runs", "during-a-retry"])
+@pytest.mark.parametrize("is_bad", [True, False], ids=["source", "target"])
+def test_only_the_end_of_a_long_run_says_which_end_has_failed(module, is_retried, is_bad):
+    lab = with_two_replicas(rate=1)
+    fail_on_a_bad_block(lab, is_bad=is_bad)
+    while is_retried and not lab.get("/nodes/pve1/replication/100-0/status").get("pid"):
+        lab.advance(10)
+    result = with_replicas(module)(lab, ["pve1", "pve3"], **TOKEN)
+    lab.advance(1800)
+    assert has_replica(lab) == is_bad
+    assert ("replica-only-copy" in said(result) or "only good copy" in said(result)) == is_bad
+
+
+@pytest.mark.parametrize("module", ["replication_job", "replication_policy"])
+@pytest.mark.parametrize("is_lost", [True, False], ids=["lost", "healthy"])
+def test_a_token_that_sees_no_volumes_lets_a_run_look_for_the_disk(module, is_lost):
+    lab = with_two_replicas(stopped=True)
+    if is_lost:
+        sh(lab, "pve1", f"zfs destroy -r {DISK}")
+    result = with_replicas(module)(lab, ["pve1", "pve3"], **BLIND)
+    lab.advance(300)
+    assert has_replica(lab) == is_lost == bool(result.get("failed"))
+
+
+def test_a_disabled_job_cannot_show_that_token_the_disk():
+    lab = with_two_replicas(stopped=True, disable=True, last_sync="2d")
+    refusal = fails(lab, "replication_job", guest="100", target="pve2", state="absent", **BLIND)
+    assert "replica-only-copy" in refusal and has_replica(lab)
+    succeeds(lab, "replication_job", guest="100", target="pve2", enabled=True, **BLIND)
+    succeeds(lab, "replication_job", guest="100", target="pve2", state="absent", **BLIND)
+    assert not has_replica(lab)
 
 
 @LOGINS
@@ -147,9 +234,12 @@ def test_the_last_writes_of_a_failed_node_only_go_with_consent(module, nodes, lo
     lab.advance(300)
     assert has_orders(lab)
     assert "replica-newer-data" in said(result) or "allow=repairs" in said(result), said(result)
+    told = ""
     for _run in range(2):
         result = ask(lab, nodes, accept=[*accept, "replica-newer-data"], **login)
+        told += said(result)
         lab.advance(300)
+    assert ALLOWED.search(told)
     assert not result.get("failed"), result["msg"]
     assert list(job_states(lab).values()) == [(nodes[1], "enabled")] and not has_orders(lab)
 
@@ -167,7 +257,38 @@ def test_a_drain_does_not_take_the_guest_over_its_last_writes():
     lab = saved_by_hand()
     assert "replica-newer-data" in fails(lab, "drain", node="pve2", exclude=["101"])
     assert has_orders(lab)
-    succeeds(lab, "drain", node="pve2", exclude=["101"], accept=["replica-newer-data"])
+
+
+@pytest.mark.parametrize(
+    ("module", "options"),
+    [
+        ("drain", {"node": "pve2", "exclude": ["101"]}),
+        ("migrate", {"guest": "100", "target": "pve1"}),
+        ("migrate", {"guests": ["100"], "target": "pve1"}),
+        ("guest_layout", {"layouts": {"db": {"node": "pve1"}}}),
+        ("replication_job", {"guest": "100", "target": "pve1"}),
+        ("replication_policy", {"rules": [{"guests": {"vmids": [100]}, "replicas": ["pve1", "pve2"]}]}),
+    ],
+)
+def test_the_plan_and_the_result_name_an_accepted_loss_and_an_idle_run_does_not(module, options):
+    lab, options = saved_by_hand(), options | {"accept": ["replica-newer-data"]}
+    for check in (True, False):
+        assert ALLOWED.search(said(succeeds(lab, module, check=check, **options)))
+    lab.advance(300)
+    assert "accept=" not in said(succeeds(lab, module, **options))
+
+
+def test_the_plan_of_apply_names_an_accepted_loss():
+    result = apply(saved_by_hand(), ["pve2", "pve1"], shells=False, check=True, accept=["replica-newer-data"])
+    assert ALLOWED.search(said(result))
+
+
+@pytest.mark.parametrize("module", ["guest_layout", "apply"])
+def test_the_step_that_enables_a_job_says_which_copy_it_overwrites(module):
+    lab = cluster({"pve2": {"disable": True, "last_sync": "2d"}})
+    made = datetime.fromtimestamp(lab.get("/nodes/pve1/replication")[0]["last_sync"], UTC)
+    result = with_replicas(module)(lab, ["pve1", "pve2"], check=True)
+    assert f"overwrites its copy of {made:%Y-%m-%d %H:%M} UTC" in result["steps"][0]["what"]
 
 
 def test_a_protected_guest_does_not_stop_the_policy_of_the_others():
@@ -177,11 +298,15 @@ def test_a_protected_guest_does_not_stop_the_policy_of_the_others():
     assert job_states(lab) == {"100-0": ("pve1", "disabled"), "101-0": ("pve1", "enabled")}
 
 
-def test_a_new_job_does_not_overwrite_them_either():
+@LOGINS
+@MODULES
+def test_a_new_job_does_not_overwrite_them_either(module, login):
     lab = saved_by_hand()
     sh(lab, "pve2", "pvesr delete 100-0 --force")
     lab.advance(120)
-    assert "replica-newer-data" in fails(lab, "replication_job", guest="100", target="pve1")
+    with_replicas(module)(lab, ["pve2", "pve1"], **login)
+    lab.advance(1200)
+    assert has_orders(lab)
     succeeds(lab, "replication_job", guest="100", target="pve1", repair=True)
     assert has_orders(lab)
 
@@ -209,11 +334,30 @@ def test_migrate_and_status_name_the_recovery_and_it_keeps_the_last_writes():
 
 def test_a_removal_needs_consent_and_the_recovery_also_keeps_them_from_one_that_waits():
     lab, wish = failed_over(), {"guest": "100", "replicas": ["pve3"]}
-    assert RECOVER in fails(lab, "guest_layout", **wish)
+    assert "replica-newer-data" in fails(lab, "guest_layout", **wish)
     succeeds(lab, "guest_layout", **wish, accept=["replica-newer-data"])
     assert not recover(lab, powered_off=[]).get("failed")
     bring_back(lab, seconds=3600)
     assert has_orders(lab)
+
+
+@pytest.mark.parametrize("login", [TOKEN, BLIND], ids=["everyday", "replication"])
+def test_the_first_command_of_the_advice_keeps_the_last_writes_with_a_token_alone(login):
+    lab = failed_over()
+    run_printed_job_command(lab, said(task(lab, "replication_job", guest="100", target="pve1", **login)), **login)
+    bring_back(lab, seconds=3600)
+    assert has_orders(lab)
+
+
+@MODULES
+def test_a_new_job_to_an_offline_node_is_not_called_a_failover_and_goes_without_consent(module):
+    lab = kill(cluster(), "pve3", seconds=400)
+    succeeds(lab, "replication_job", guest="100", target="pve3")
+    lab.advance(300)
+    refusal = said(with_replicas(module)(lab, ["pve1", "pve2"], **TOKEN))
+    assert "either it is new, or 100 db has failed over" in refusal
+    run_printed_job_command(lab, refusal[refusal.index("to lose nothing") :], **TOKEN)
+    assert job_states(lab) == {"100-0": ("pve2", "enabled")}
 
 
 def test_a_dead_target_alone_is_no_failover():

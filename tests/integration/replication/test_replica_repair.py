@@ -162,7 +162,7 @@ def rebuilt():
 
 def test_a_new_job_foresees_the_old_volumes():
     lab, options = rebuilt(), {"guest": "db", "target": "pve2"}
-    assert "may fail" in succeeds(lab, "replication_job", check=True, shells=False, **options)["warnings"][0]
+    assert "replica-newer-data" in fails(lab, "replication_job", check=True, shells=False, **options)
     message = fails(lab, "replication_job", **options, **TOKEN)
     assert lab.get("/cluster/replication") == []
     assert "already has tank:vm-100-disk-0" in fails(lab, "replication_policy", rules=[RULE])

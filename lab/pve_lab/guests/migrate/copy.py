@@ -47,6 +47,7 @@ class Copy:
 
     :ivar storage: on the target. :ivar limit: bytes/s. :ivar say: gets the lines of the log.
     :ivar snapshot, base: replication: the snapshot to send, and the one that the target has already.
+    :ivar read_error: why ``zfs send`` cannot read the last block of the stream; empty if it can.
     """
 
     steps: Steps
@@ -59,6 +60,7 @@ class Copy:
     allow_rename: bool = True
     snapshot: str | None = None
     base: str | None = None
+    read_error: str = ""
 
     def run(self) -> Sim:
         """Copy; the value is the new volume ID.
@@ -146,13 +148,21 @@ class Copy:
         finally:
             cluster.network.stop(transfer)
             receiver.sender_ends(complete=transfer.done >= size)
-        if not self._receive(volume, there, new):
+        if self.read_error:
+            self._report_read_error(dataset, sent)
+        if self.read_error or not self._receive(volume, there, new):
             receivers.clean_up(cluster, self.way.target, path, self.base)
             self.say(f"command 'zfs recv -F -x encryption -- {path}' failed: exit code 1")
             raise Die(f"{self._command('zfs', wanted)} failed: exit code 255")
         yield from self.steps.pause(0.2)
         self._imported(new)
         return f"{self.storage}:{new}"
+
+    def _report_read_error(self, dataset: str, sent: str) -> None:
+        self.say(f"warning: cannot send '{dataset}@{sent}': {self.read_error}")
+        self.say(f"cannot send '{dataset}': I/O error")
+        self.say(f"command 'zfs send -Rpv -- {dataset}@{sent}' failed: exit code 1")
+        self.say("cannot receive incremental stream: checksum mismatch or incomplete stream")
 
     def _refuse_encrypted(self, dataset: str, sent: str) -> None:
         """Log what both ends say when ``zfs send -R`` has neither ``-w`` nor ``-U``."""

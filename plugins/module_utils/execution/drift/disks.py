@@ -10,6 +10,7 @@ from functools import partial
 from typing import Any
 
 from ...api.errors import Blocked, Conflict
+from ...checks.consent import allowed_losses, describe_allowed
 from ...checks.disks import REPLICA_LOST, SAME, SNAPSHOTS_STAY
 from ...checks.storage_loss import NAMED
 from ...common.quantity import format_short_list, format_size, join_with_and
@@ -118,6 +119,7 @@ class StorageRemovalSteps:
             decision = run.rehearse(step, partial(departure.rehearse, planned))
             if decision is not None:
                 step.warnings += warnings_of([found for found in decision.findings if found.id not in _HANDLED])
+                step.warnings += map(describe_allowed, allowed_losses(decision.findings, run.accept))
                 self._reserve_space(step, decision.moves)
         step.what = _describe_departure(departure)
         step.needs = _required_allowances(departure)

@@ -14,6 +14,7 @@ from ...common.errors import Invalid
 from ...common.quantity import join_with_and
 from ..guests.guest_config import GuestConfig
 from ..replication.jobs import ReplicationJob
+from ..replication.replica_failure import replication_job_command
 from ..storage.disk import Disk, DiskKind
 from ..storage.storages import Storage
 from .record import RecordedGuest, WorkRecord
@@ -88,9 +89,13 @@ def dead_node_remedy(node: str) -> str:
     return f"bring {node} back, or start its guests on other nodes ({recover_node_command(node)})"
 
 
-def keep_writes_remedy(node: str) -> str:
-    """Return the advice that keeps what guests have written last on a dead node."""
-    return f"before {node} boots, run: ansible-playbook pve.mobility.recover_node -e node={node}"
+def keep_writes_remedy(job: ReplicationJob) -> str:
+    """Return the advice that keeps what a guest has written last on a dead node. The first way needs no shell."""
+    disable = replication_job_command(job, "enabled=false")
+    return (
+        f"after a failover, disable the job before {job.target} boots (`{disable}`). With SSH as root, this keeps the"
+        f" writes of all its guests: ansible-playbook pve.mobility.recover_node -e node={job.target}"
+    )
 
 
 class RecoveryPhase(enum.Enum):

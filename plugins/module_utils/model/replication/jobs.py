@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from typing import Any
@@ -61,9 +62,16 @@ class ReplicationJob:
         """Return whether no run has succeeded on the guest's node. A migration hands the state over, a failover not."""
         return self.seen and not self.last_sync
 
-    def has_missed(self, dataset: str) -> bool:
-        """Return whether the last run has failed because the guest's own node lacks this dataset."""
-        return (self.error or "").startswith(f"zfs error: cannot open '{dataset}': dataset does not exist")
+    @property
+    def missed_dataset(self) -> str:
+        """The dataset that the guest's own node lacks, if the last run has failed for that; otherwise empty."""
+        match = re.match(r"zfs error: cannot open '([^']+)': dataset does not exist", self.error or "")
+        return match[1] if match else ""
+
+    def has_failed_to_send(self, volid: str) -> bool:
+        """Return whether the last run has failed in the transfer of a volume. The error does not say at which end."""
+        words = (self.error or "").split()
+        return self.fail_count > 0 and "export" in words and volid in words
 
     def with_state(self, state: ReplicationJob | None) -> ReplicationJob:
         """Return these settings with the state that the guest's node reports."""

@@ -50,6 +50,7 @@ class ReplicaEvidence:
     :ivar volumes: the names of the volumes that the API lists, by node and storage ID.
     :ivar logs: the volumes that the log of each job names, by job ID.
     :ivar causes: why jobs fail, by job ID.
+    :ivar unexplained: the IDs of the failing jobs whose log is not that of the failed run.
     :ivar booted_at: the Unix time at which each node has booted.
     """
 
@@ -58,4 +59,5 @@ class ReplicaEvidence:
     volumes: Mapping[tuple[str, str], frozenset[str]] = field(default_factory=dict)
     logs: Mapping[str, LoggedVolumes] = field(default_factory=dict)
     causes: Mapping[str, str] = field(default_factory=dict)
+    unexplained: frozenset[str] = frozenset()
     booted_at: Mapping[str, int] = field(default_factory=dict)

@@ -15,7 +15,10 @@ from ..zfs.streams import busy_disk, kill_receiver_command
 from .jobs import ReplicationJob
 
 NO_BASE = "no-base"
+NO_ORIGINAL = "no-original"
 FAILED_OVER = "failed-over"
+READ_ERROR = re.compile(r"cannot send '([^'@]+)@[^']*': (?:Input/output error|I/O error|insufficient replicas)")
+"""What ``zfs send`` says of a dataset that it cannot read. Without a snapshot, these words follow each failure."""
 _FAILED_COMMAND = re.compile(r"command '.*' failed: (?:exit code \d+|got signal \d+|got timeout)")
 _BLOCKING_VOLUMES = re.compile(r"No common base snapshot on volume\(s\) (\S+)")
 _ADVICE_OF_PROXMOX = re.compile(r" Please remove the problematic volume.*")
@@ -39,7 +42,7 @@ _KINDS = (
     ("storage", r"storage '\S+' is (?:not available on node|disabled)"),
     ("pool", r"no such pool|could not activate storage"),
     ("disk-type", r"missing replicate feature|unable to replicate|is not replicatable"),
-    ("no-original", r"cannot open '\S+': dataset does not exist"),
+    (NO_ORIGINAL, r"cannot open '\S+': dataset does not exist"),
 )
 """The kinds of failure, and the words by which each is recognized. The first that matches counts."""
 
@@ -67,6 +70,11 @@ def repair_command(vmid: int, replicas: Sequence[str] = ()) -> str:
     """Return the command that repairs the jobs of a guest. With ``replicas``, it also creates them."""
     nodes = f" -e replicas={','.join(replicas)}" if replicas else ""
     return f"ansible-playbook pve.mobility.replicate -e guest={vmid}{nodes} -e repair=true"
+
+
+def replication_job_command(job: ReplicationJob, options: str) -> str:
+    """Return the command that gives one job these options of ``replication_job``."""
+    return f"ansible localhost -m pve.mobility.replication_job -a 'guest={job.guest} target={job.target} {options}'"
 
 
 def load_key_command(roots: Sequence[str]) -> str:
@@ -109,17 +117,19 @@ def predict_failure(job: ReplicationJob, blocking: Sequence[str], locked_by: Seq
 
 def explain_gone_target(job: ReplicationJob) -> JobFailure:
     """Return why a job can neither run nor finish a full removal: both need SSH to its target."""
-    return JobFailure(kind="gone", cause=f"{job.target} has left the cluster", cure=_how_to_remove(job))
+    return JobFailure(kind="gone", cause=f"{job.target} has left the cluster", cure=how_to_remove(job))
 
 
 def explain_waiting_removal(job: ReplicationJob, status: str) -> JobFailure:
     """Return why the removal of a job waits for its target."""
-    cure = f"bring {job.target} back, or {_how_to_remove(job)}"
+    cure = f"bring {job.target} back, or {how_to_remove(job)}"
     return JobFailure(kind="network", cause=f"{job.target} is {status}", cure=cure)
 
 
-def _how_to_remove(job: ReplicationJob) -> str:
-    return f"remove the job with replication_job, target: {job.target}, state: absent and cleanup: keep"
+def how_to_remove(job: ReplicationJob) -> str:
+    """Return the advice that removes a job, and touches nothing on its target."""
+    command = replication_job_command(job, "state=absent cleanup=keep")
+    return f"remove job {job.id} with cleanup: keep (`{command}`)"
 
 
 def _remedy(kind: str, job: ReplicationJob, cause: str, locked_by: Sequence[str]) -> str:
@@ -127,7 +137,9 @@ def _remedy(kind: str, job: ReplicationJob, cause: str, locked_by: Sequence[str]
     repair = repair_command(job.guest)
     if kind == NO_BASE:
         return f"set the old volumes on {job.target} aside and copy them again: {repair}"
-    if kind == "no-original":
+    if kind == NO_ORIGINAL and job.removing:
+        return f"{job.source} lacks a disk of the guest, so {how_to_remove(job)}"
+    if kind == NO_ORIGINAL:
         return f"{job.source} lacks a disk of the guest, so keep the replica, and see pve.mobility.status"
     return f"{_first_step(kind, job, cause, locked_by)}, then run: {repair}"
 

@@ -16,7 +16,7 @@ from ...model.state import ClusterState
 from ...model.verdicts.replica import replicated_disks
 from ..placement.cost import Cost
 from ..placement.estimate import Rates
-from ..replication.replica_set import JobChange, describe_job
+from ..replication.replica_set import JobChange, describe_job, describe_overwritten_copy
 from .steps import LayoutStep, Operation
 
 UNTIL_A_RUN_S = 60.0
@@ -86,7 +86,8 @@ def describe_settings(changes: Iterable[JobChange]) -> dict[str, str]:
     for change in changes:
         if change.after is not None:
             jobs = filter(None, (change.before, change.after))
-            texts[change.after.target] = " → ".join(describe_job(replace(job, comment=None)) for job in jobs)
+            settings = " → ".join(describe_job(replace(job, comment=None)) for job in jobs)
+            texts[change.after.target] = settings + describe_overwritten_copy(change)
     return texts
 
 

@@ -10,6 +10,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import chain
 
+from ...checks.consent import allowed_losses, describe_allowed
 from ...checks.corosync_link import SafeRates
 from ...checks.ha import PREFERRED
 from ...checks.pinned import as_reason, by_weight
@@ -219,6 +220,8 @@ def schedule_moves(
         if item.steered:
             warnings.pop(PREFERRED.id, None)
         texts = {found.id: found.with_remedy for found in plan_warnings(warnings.values()) if found.id not in explained}
+        for loss in allowed_losses(warnings.values(), item.judged.options.accept):
+            texts[loss.id] = describe_allowed(loss)
         explained.update(texts)
         slot = slots[guest.vmid]
         begins, ends = round(slot.start, 3), round(slot.end, 3)
