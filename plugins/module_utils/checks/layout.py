@@ -9,9 +9,9 @@ from dataclasses import replace
 
 from ..common.quantity import join_with_and, singular_or_plural
 from ..model.cluster.resources import Guest
-from ..model.ha.ha_config import NODES, REPLICAS_COMMENT, HaRule, our_rules
+from ..model.ha.ha_config import NODES, HaRule, our_rules, replicas_comment
 from ..model.state import ClusterState
-from ..model.verdicts.protection import describe_left_out, failover_nodes, recovery_choices, why_no_start
+from ..model.verdicts.protection import describe_no_start, failover_nodes, recovery_choices, why_no_start
 from .failover import FAILOVER_LOST
 from .finding import Finding, Severity
 from .protection import LAST_REPLICA
@@ -58,22 +58,30 @@ def check_rule_fits_replicas(state: ClusterState) -> Iterator[Finding]:
 
 def check_kept_on_one_node(guest: Guest, rule: HaRule) -> Iterator[Finding]:
     """Report a rule that was written for one node. Tasks do that until a first copy is complete."""
-    if guest.managed and rule.active and rule.comment == f"{REPLICAS_COMMENT}: {guest.node}" and len(rule.nodes) == 1:
+    is_ours = rule.awaited is not None or rule.comment == replicas_comment([guest.node])
+    if guest.managed and rule.active and is_ours and len(rule.nodes) == 1:
         yield FAILOVER_LOST.found(
             f"the HA rule {rule.id} keeps {guest.label} on {guest.node}, so HA cannot recover it",
-            "unless its guest_layout or replication policy still runs, run that again. It needs a replica on a node"
-            " where it can start",
+            "unless its guest_layout or replication policy still runs, run that again",
             severity=Severity.WARN,
             guest=guest.vmid,
             node=guest.node,
         )
 
 
-def describe_unused_replicas(state: ClusterState) -> Iterator[str]:
-    """Yield a sentence for each replica that our rule leaves out, because the one guest could not start there."""
+def describe_unusable_replicas(state: ClusterState, *, is_changed: bool) -> Iterator[str]:
+    """Yield a sentence for each replica of the one guest of a state on which it could not start, or may not.
+
+    :param is_changed: whether a task has changed the guest. Otherwise the nodes of our rule are not looked at.
+    """
     (guest,), (config,) = state.guests, state.guest_configs
     rule = our_rules(state.ha_rules).get(guest.sid)
+    if rule is None:
+        return
     storages = {disk.storage for disk in config.disks if disk.attached and disk.storage}
-    for node in sorted(set(state.replicas_of(guest)).difference(rule.nodes)) if rule is not None else ():
+    for node in sorted(node for node in state.replicas_of(guest) if is_changed or node not in rule.nodes):
         if why := why_no_start(state, guest.vmid, node, storages):
-            yield describe_left_out(guest.sid, node, why)
+            yield describe_no_start(guest.sid, node, why, is_named=node in rule.nodes)
+        elif node in rule.nodes:
+            unseen = (item for item in state.start_obstacles(guest.vmid, node) if not item.is_certain)
+            yield from (f"HA may be unable to start {guest.label} on {node}: {item.message}." for item in unseen)

@@ -57,7 +57,7 @@ def warnings_about(seen: Comparison) -> list[str]:
         if rule.ha and rule.keep and not rule.strict:
             warnings += [text for wanted in as_ha_rules(state, rule) for text in ha_warnings(state, rule, wanted)]
     if seen.wanted.ha:
-        warnings += ha_judgement(seen.found, seen.rules).left_out
+        warnings += ha_judgement(seen.found, seen.rules).cannot_start
     for guest in state.guests if state.offline else ():
         failovers = check_failed_over(guest, seen.found.jobs_of(guest), state.offline)
         warnings += [f"{found.with_remedy}." for found in failovers]

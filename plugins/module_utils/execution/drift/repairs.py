@@ -15,7 +15,7 @@ from ...planning.placement.estimate import Rates
 from ...planning.replication.repair import ReplicaRepair
 from ..replication.read import check_rights
 from ..replication.repair import clear_old_volumes, plan_repairs, repair_refusal_error
-from ..replication.runs import run_jobs, why_not_repaired
+from ..replication.runs import run_jobs
 from .run import PLANNED, REPAIRS, ApplyRun, ApplyStep
 
 
@@ -77,11 +77,7 @@ class RepairSteps:
                 possible.append(repair)
         clear_old_volumes(run.session, possible, run)
         ids = [repair.replica.job.id for repair in possible]
-        verdicts = run_jobs(run.session, ids, run.time_limit(), run)
-        for job_id in ids:
-            gone = "Its job was removed meanwhile. Run this again."
-            problems[job_id] = why_not_repaired(verdicts[job_id]) if job_id in verdicts else gone
-        return problems
+        return problems | run_jobs(run.session, ids, run.time_limit(), run)
 
 
 def _describe(repair: ReplicaRepair) -> str:

@@ -12,7 +12,7 @@ from ...api.replication_log import read_failure
 from ...model.cluster.resources import Guest
 from ...model.replication.jobs import ReplicationJob
 from ...work.steps import Steps
-from ..power.reading import POLL
+from ..replication.job_wait import JobWait
 from .drill_steps import Site
 
 PATIENCE = 600.0
@@ -60,19 +60,19 @@ def catch_up(site: Site, guest: Guest, target: str, before: ReplicationJob | Non
 
 def _run_job_now(site: Site, guest: Guest, job: ReplicationJob) -> Steps:
     """Trigger the job, and return it after that run; None if that takes too long."""
-    clock = site.session.clock
-    asked = None
-    until = clock.monotonic() + PATIENCE
-    while clock.monotonic() < until:
-        if asked is not None and not job.running and job.last_try > asked:
-            return job
-        if asked is None and not job.running:
+    asked: int | None = None
+
+    def has_run(now: ReplicationJob) -> bool:
+        nonlocal asked
+        if asked is None and not now.running:
             # As root, so that the token needs no privilege for replication.
             site.run_on(site.here, f"pvesh create /nodes/{guest.node}/replication/{job.id}/schedule_now")
-            asked = job.last_try
-        yield POLL
-        job = yield from site.ask(_read_job, site, guest, job.target)
-    return None
+            asked = now.last_try
+        return asked is not None and not now.running and now.last_try > asked
+
+    wait = JobWait(site.session, {job.id}, has_run)
+    has_ended = yield from wait.steps(site, PATIENCE)
+    return wait.seen[job.id] if has_ended and not wait.interrupted else None
 
 
 def _read_job(site: Site, guest: Guest, target: str) -> ReplicationJob:

@@ -16,6 +16,8 @@ from ...model.records.recovery import recover_node_command, unsaved_copies
 from ...planning.loans.loan import held_jobs
 from ...planning.recovery.leftovers import references_to_node, two_node_warning
 from ..node.ceph import read_ceph_of
+from ..replication.job_wait import JobWait
+from ..time_limit import TimeLimit
 from . import holds
 from .context import Recovery
 from .finder import DiskFinder
@@ -55,13 +57,9 @@ def retire_node(run: Recovery) -> None:
     for job in removed:
         holds.change_job(run, job, None)
     if not run.check:
-
-        def jobs_are_removed() -> bool:
-            """Read the jobs again, and return whether the removal of those to the node has finished."""
-            run.state = replace(run.state, replication_jobs=read.replication_jobs(session))
-            return not any(job.removing and job.target == node for job in run.state.replication_jobs)
-
-        run.wait(jobs_are_removed, REMOVAL_S, 5.0, f"the removal of the jobs to {node}")
+        marked = {job.id for job in read.replication_jobs(session) if job.removing and job.target == node}
+        JobWait(session, marked, lambda job: not job.removing).finish(TimeLimit(REMOVAL_S), run)
+        run.state = replace(run.state, replication_jobs=read.replication_jobs(session))
     jobs = [job for guest in run.state.guests if guest.node != node for job in holds.jobs_of(run, guest)]
     copies = {(job.guest, job.target) for job in jobs}
     run.save(

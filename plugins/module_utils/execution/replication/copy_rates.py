@@ -19,7 +19,8 @@ from ..snapshot.collect import SnapshotParts, collect_snapshot
 from ..snapshot.link_speeds import with_link_speeds
 from .read import PARTS
 
-_PARTS = PARTS | {"cluster", "node_facts", "network", "ha", "options"}
+FOR_RATES = PARTS | {"cluster", "node_facts", "network", "ha", "options"}
+"""The parts of a snapshot that show whether a copy needs a rate."""
 _FRESH_S = 60.0
 
 
@@ -55,7 +56,7 @@ def read_safe_rates(
     if not is_long_copy(sum(disk.size or 0 for disk in read.config(session, guest).disks)):
         return {}
     nodes = frozenset(node for job in unlimited for node in (job.source, job.target))
-    wanted = SnapshotParts(_PARTS, Selector(frozenset({guest.vmid})), nodes=nodes, space=True, thin_metadata=False)
+    wanted = SnapshotParts(FOR_RATES, Selector(frozenset({guest.vmid})), nodes=nodes, space=True, thin_metadata=False)
     state = on_replication_network(collect_snapshot(session, wanted))
     if any(fills_only_link(state, job, keys) for job in unlimited):
         state = with_link_speeds(session, state, guest.node)

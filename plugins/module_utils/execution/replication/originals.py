@@ -17,7 +17,7 @@ from ...work.report import Report
 from ..time_limit import TimeLimit
 from .policy_request import PolicyRequest
 from .request import ReplicationRequest
-from .runs import AwaitedRun, run_jobs
+from .runs import AwaitedRun, JobRuns, RunOutcome
 
 
 def prove_originals(
@@ -30,12 +30,16 @@ def prove_originals(
     jobs = {job.id: job for plan in plans for job in plan.unproven_deletions}
     if not jobs or ONLY_COPY.id in request.accept:
         return False
-    runs = {id: AwaitedRun(after=job.last_sync, fails=job.fail_count, ask=True) for id, job in jobs.items()}
-    for id, replica in run_jobs(session, list(jobs), TimeLimit.of(request), report, runs).items():
-        if not runs[id].has_ended(replica.job):
+    runs = JobRuns(session)
+    for id, job in jobs.items():
+        runs.add(id, AwaitedRun(after=job.last_sync, fails=job.fail_count, ask=True))
+    runs.wait.finish(TimeLimit.of(request), report)
+    for id, job in jobs.items():
+        if runs.outcomes[id] is RunOutcome.WAITING:
+            why = runs.wait.describe_interruption(id) or "None has ended in time."
             raise TimedOut(
-                f"The replica of guest {replica.job.guest} on {replica.node} stays until a run of job {id} has shown"
-                f" that {replica.job.source} can read its disks, and none has ended yet. Run this again.",
+                f"The replica of guest {job.guest} on {job.target} stays until a run of job {id} has shown that"
+                f" {job.source} can read its disks. {why} Run this again.",
                 job=id,
             )
     return True

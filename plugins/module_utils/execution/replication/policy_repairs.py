@@ -75,9 +75,13 @@ class PolicyRepairs:
         ]
         if self.done and not check:
             ids = [repair.replica.job.id for repair in self.done]
-            for replica in run_jobs(self.session, ids, TimeLimit.of(self.request), self.report).values():
-                if why := why_not_repaired(replica):
-                    rows.append(_broken_replica_row(guests[replica.job.guest], replica, why))
+            problems = run_jobs(self.session, ids, TimeLimit.of(self.request), self.report)
+            verdicts = read_verdicts(self.session, problems)
+            for repair in self.done:
+                if why := problems.get(repair.replica.job.id):
+                    rows.append(
+                        _broken_replica_row(repair.guest, verdicts.get(repair.replica.job.id, repair.replica), why)
+                    )
         handled = {repair.replica.job.id for repair in (*self.done, *self.refused)}
         reachable = [plan for plan in plans if plan.online(plan.guest.node)]
         jobs = [job for plan in reachable for job in plan.kept if job.id not in handled]

@@ -15,7 +15,6 @@ from ...common.ignoring import ignoring
 from ...model.ha.ha_config import our_rules
 from ...model.replication.jobs import ReplicationJob
 from ...model.state import ClusterState
-from ...model.verdicts.protection import why_no_start
 from ...planning.replication.failover import Copies, plan_failover
 from ...planning.replication.ha_rules import HaJudgement, plan_replica_ha_rules
 from ...planning.replication.replica_set import GuestPlan
@@ -46,18 +45,22 @@ class PolicyRules:
         self._managed = {item.sid for item in self.start.resources if item.state != "ignored"}
         of_others = (rule for rule in self.start.rules if rule.nodes and not (rule.disabled or rule.is_for_replicas))
         self._ruled = self._managed.difference(*(rule.sids for rule in of_others)) if self.creates else set()
-        self.read_states([plan for plan in self.plans if self._may_grow(plan)])
+        self._read_states([plan for plan in self.plans if self._may_grow(plan)])
 
     def _may_grow(self, plan: GuestPlan) -> bool:
         rule = self._ours.get(plan.guest.sid)
         return plan.guest.sid in self._ruled and (rule is None or not rule.nodes.keys() >= set(plan.targets))
 
-    def read_states(self, plans: Collection[GuestPlan]) -> None:
+    def note_states(self, jobs: Iterable[ReplicationJob]) -> None:
+        """Take note of how these jobs are doing now."""
+        self._states |= {job.id: job for job in jobs}
+
+    def _read_states(self, plans: Collection[GuestPlan]) -> None:
         """Ask the nodes of these guests how their jobs are doing."""
         vmids = {plan.guest.vmid for plan in plans}
         for node in sorted({plan.guest.node for plan in plans if plan.online(plan.guest.node)}):
             with ignoring(ApiError):
-                self._states |= {job.id: job for job in read.replication_on(self.session, node) if job.guest in vmids}
+                self.note_states(job for job in read.replication_on(self.session, node) if job.guest in vmids)
 
     def with_removals_held(self, plans: Sequence[GuestPlan]) -> list[GuestPlan]:
         """Return the plans, in which the replicas stay that a guest's rule still needs."""
@@ -70,8 +73,7 @@ class PolicyRules:
         found = {}
         for plan in (plan for plan in plans if plan.guest.sid in self._ruled and plan.online(plan.guest.node)):
             copies, rule = self._copies(plan), self._ours.get(plan.guest.sid)
-            in_first_rule = (node for node in copies.failed if not why_no_start(self._starts, plan.guest.vmid, node))
-            named = copies.kept.intersection(rule.nodes if rule is not None else in_first_rule)
+            named = copies.kept.intersection(rule.nodes if rule is not None else copies.failed)
             jobs = [job for job in plan.jobs_afterwards if job.target in copies.coming - named]
             if jobs and not copies.complete and not any(map(plan.online, named)):
                 found[plan.guest.vmid] = jobs
@@ -99,7 +101,7 @@ class PolicyRules:
             now = self._copies(plan)
             if not self.creates or plan.guest.vmid in foreseen:
                 made = frozenset(foreseen[plan.guest.vmid]) if self.creates else now.wanted
-                now = replace(now, complete=made, working=made)
+                now = replace(now, complete=made, working=made, coming=now.coming - made)
             elif not plan.wait_before_removal and not plan.migrating:
                 now = replace(now, complete=now.complete & now.wanted)
             if now.wanted:
@@ -112,9 +114,12 @@ class PolicyRules:
         states = {job.id: self._states[job.id] for job in plan.wanted if job.id in self._states}
         # No guest has come from the target of a job that this run creates.
         offline = [job.target for job in plan.before.values() if not plan.online(job.target)]
-        copies = Copies.of(plan.guest.node, {**plan.before, **states}.values(), plan.jobs_afterwards, offline)
+        jobs = {**plan.before, **states}.values()
+        copies = Copies.of(plan.guest.node, jobs, plan.jobs_afterwards, offline, self._ours.get(plan.guest.sid))
         if plan.removed:
-            return replace(copies, working=frozenset(job.target for job in plan.kept if plan.usable(job)))
+            return replace(
+                copies, working=copies.complete.intersection(job.target for job in plan.kept if plan.usable(job))
+            )
         return copies
 
     @cached_property

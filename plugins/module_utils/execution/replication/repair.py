@@ -20,17 +20,17 @@ from ...model.verdicts.replica import judge_replica
 from ...model.zfs.streams import receiver_advice
 from ...model.zfs.zfs_facts import pool_errors
 from ...planning.replication.repair import HARMLESS_LOCKS, NodeProof, OldVolume, RepairPlanner, ReplicaRepair
-from ...work.engine import wait
 from ...work.record import Records
-from ...work.report import Report
+from ...work.report import SILENT, Report
 from ..locate import read_resources
 from ..node.host import Host
 from ..node.processes import LIST_GUESTS, running_guests
-from ..selector import Selector
 from ..snapshot.collect import SnapshotParts, collect_snapshot
 from ..snapshot.replicas import with_replica_evidence
+from ..time_limit import TimeLimit
 from ..volume_gate import require_replica_unused
 from ..zfs import output as zfs_output
+from .job_wait import JobWait
 from .read import PARTS
 
 FAILING_RUN_S = 60.0
@@ -126,13 +126,8 @@ def _read_when_quiet(session: Session, jobs: Sequence[ReplicationJob]) -> Cluste
     """
     resources = read_resources(session)
     vmids = frozenset(job.guest for job in jobs)
-    ids = {job.id for job in jobs}
-
-    def is_quiet() -> bool:
-        seen = collect_snapshot(session, SnapshotParts(frozenset({"replication"}), Selector(vmids)), resources)
-        return not any(job.id in ids and job.running and job.fail_count for job in seen.replication_jobs)
-
-    wait(is_quiet, session.clock, session.clock.monotonic() + FAILING_RUN_S, 2.0, "a replication run to end")
+    failing = JobWait(session, {job.id for job in jobs if job.seen}, lambda job: not (job.running and job.fail_count))
+    failing.finish(TimeLimit(FAILING_RUN_S), SILENT)
     nodes = frozenset(node for job in jobs for node in (job.source, job.target))
     targets = {job.target for job in jobs}
     configs = vmids | {guest.vmid for guest in resources.guests if guest.node in targets}

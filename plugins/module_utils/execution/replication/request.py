@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -29,6 +29,7 @@ class ReplicationRequest:
     :ivar single: whether only the job to the one node in ``nodes`` is meant.
     :ivar keeps_others: whether jobs to other nodes than ``nodes`` stay.
     :ivar judges_ha: whether to judge what the change means for HA. A caller with further steps judges their end.
+    :ivar on_copy: is called whenever an awaited copy is complete.
     :ivar discard: IDs or names of guests whose old volumes a repair deletes.
     """
 
@@ -48,6 +49,7 @@ class ReplicationRequest:
     wait: bool = True
     timeout: float = DEFAULT_TIMEOUT_S
     has_default_timeout: bool = False
+    on_copy: Callable[[], None] = field(default=lambda: None, compare=False)
 
     @property
     def awaits_copies(self) -> bool:

@@ -21,8 +21,9 @@ from ...model.storage.storage_types import ZFS
 from ...model.verdicts.empty_jobs import has_no_volume_to_send
 from ...work.steps import ClusterSteps, Steps
 from ..loans.jobs import may_change_jobs
+from ..replication.job_wait import JobWait
 from ..replication.read import read_verdicts
-from ..replication.runs import POLL, AwaitedRun, RunOutcome
+from ..replication.runs import AwaitedRun, RunOutcome
 from ..rights import recent_rights
 from .replicas import jobs_behind_last_move
 
@@ -112,25 +113,24 @@ def await_deletion(cluster: ClusterSteps, guest: Guest, old: OldVolumes) -> Step
 
     :raises Blocked: the run has left one.
     """
-    session, run = cluster.session, None
-    storage = old.volids[0].partition(":")[0]
-    while True:
-        jobs = yield from cluster.ask(read.replication_jobs, session, guest)
-        job = next((job for job in jobs if job.id == old.job and not job.disabled), None)
-        outcome = RunOutcome.FAILED
-        if job is not None:
-            run = run or AwaitedRun.next_of(job, new_snapshot=True)
-            outcome = yield from cluster.ask(_advance, session, run, job)
-        listed = yield from cluster.ask(_list_disks, session, guest, old.node, storage)
+    session, storage = cluster.session, old.volids[0].partition(":")[0]
+    run: AwaitedRun | None = None
+    is_gone = False
+
+    def is_over(job: ReplicationJob) -> bool:
+        nonlocal run, is_gone
+        run = run or AwaitedRun.next_of(job, new_snapshot=True)
+        outcome = _advance(session, run, job)
+        listed = _list_disks(session, guest, old.node, storage)
         is_gone = outcome is RunOutcome.SUCCEEDED if listed is None else set(listed).isdisjoint(old.volids)
-        if is_gone:
-            return
-        if outcome is not RunOutcome.WAITING or (job is not None and job.waits_for_target):
-            raise Blocked(
-                f"Job {old.job} has not deleted {join_with_and(old.volids)} on {old.node}, whose name a moved disk of"
-                f" {guest.label} would get. Run pve.mobility.audit, which says whether it can go."
-            )
-        yield POLL
+        return is_gone or outcome is not RunOutcome.WAITING
+
+    yield from JobWait(session, {old.job}, is_over).steps(cluster)
+    if not is_gone:
+        raise Blocked(
+            f"Job {old.job} has not deleted {join_with_and(old.volids)} on {old.node}, whose name a moved disk of"
+            f" {guest.label} would get. Run pve.mobility.audit, which says whether it can go."
+        )
 
 
 def _advance(session: Session, run: AwaitedRun, job: ReplicationJob) -> RunOutcome:

@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 import hashlib
+import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
@@ -22,6 +23,23 @@ FOR_REPLICAS = "replicas-"
 REPLICAS_COMMENT = "nodes that hold the replicas"
 """The comment of such a rule. A colon and the nodes that it was written with may follow."""
 _LONGEST_NAME = 60
+_AWAITED = re.compile(r" ?\[waits for copies after (\d{1,12})(?: on ([^\]]+))?\]$")
+
+
+@dataclass(frozen=True, slots=True)
+class AwaitedCopies:
+    """What the comment of our rule says while replicas lack a disk. With it, any later task can widen the rule.
+
+    :ivar since: the Unix time up to which no run of a job has copied that disk.
+    :ivar nodes: the nodes that the rule has lost for that reason, with their priorities.
+    """
+
+    since: int
+    nodes: Mapping[str, int]
+
+    def __str__(self) -> str:
+        nodes = f" on {format_priorities(self.nodes)}" if self.nodes else ""
+        return f"[waits for copies after {self.since}{nodes}]"
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,9 +106,32 @@ class HaRule:
         """Whether the collection has written the rule, and so may change it."""
         return self.name.startswith(FOR_REPLICAS)
 
+    @property
+    def awaited(self) -> AwaitedCopies | None:
+        """The copies for which this rule of ours waits; None if it has not been narrowed for that."""
+        match = _AWAITED.search(self.comment)
+        return AwaitedCopies(int(match[1]), parse_priorities(match[2])) if match else None
+
+    @property
+    def usual_nodes(self) -> Mapping[str, int]:
+        """The priority of each node, also of those that return with their next copy."""
+        awaited = self.awaited
+        return {**awaited.nodes, **self.nodes} if awaited else self.nodes
+
+    @property
+    def plain_comment(self) -> str:
+        """The comment without the awaited copies."""
+        return _AWAITED.sub("", self.comment)
+
+    @property
+    def has_comment_of_user(self) -> bool:
+        return self.plain_comment.partition(":")[0] not in ("", REPLICAS_COMMENT)
+
     def has_lost(self, node: str) -> bool:
         """Return whether somebody has taken a node out of this rule of ours, which lacks it."""
-        start, _colon, written = self.comment.partition(":")
+        if node in self.usual_nodes:
+            return False
+        start, _colon, written = self.plain_comment.partition(":")
         if start == REPLICAS_COMMENT and written:
             return node in parse_list(written)
         names = (replica_rule_name(self.nodes), *map(own_rule_name, self.sids))
@@ -101,6 +142,16 @@ class HaRule:
         if not self.positive:
             return other in self.nodes and node not in self.nodes
         return self.nodes.get(node, -1) > self.nodes.get(other, -1)
+
+
+def format_priorities(nodes: Mapping[str, int]) -> str:
+    """Return nodes as a rule has them, such as ``pve1:2,pve2``."""
+    return ",".join(f"{node}:{rank}" if rank else node for node, rank in sorted(nodes.items()))
+
+
+def replicas_comment(nodes: Iterable[str]) -> str:
+    """Return the comment of our rule. Its nodes show later runs if somebody has narrowed the rule."""
+    return f"{REPLICAS_COMMENT}: {', '.join(sorted(nodes))}"
 
 
 def replica_rule_name(nodes: Iterable[str]) -> str:

@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -16,11 +16,14 @@ from ...model.state import ClusterState
 from ...model.verdicts.replica import replicated_disks
 from ..placement.cost import Cost
 from ..placement.estimate import Rates
+from ..replication.failover import in_order_for_failover
 from ..replication.replica_set import JobChange, describe_job, describe_overwritten_copy
 from .steps import LayoutStep, Operation
 
 UNTIL_A_RUN_S = 60.0
 """Runs of jobs start at full minutes."""
+USUALLY_UNTIL_A_RUN_S = 35.0
+"""The mean of that wait, and of the time until a poll has seen the end of the run."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,6 +33,8 @@ class JudgedStep:
     :ivar node: where the guest is before the step.
     :ivar exposed_s: how long HA cannot recover the guest during this step, although it could at the start.
     :ivar changes: whether the step changes something. Otherwise it only waits for jobs, or reports on them.
+    :ivar lent_rate: the MB/s to which the task limits the copies of jobs without a rate; 0 if it does not.
+    :ivar full_copies: the disks of a linked clone that no longer share data with their template.
     :ivar settings: the schedule and rate that the step gives the job to each node, in words.
     """
 
@@ -38,6 +43,8 @@ class JudgedStep:
     cost: Cost = field(default_factory=Cost)
     exposed_s: float = 0.0
     changes: bool = True
+    lent_rate: int = 0
+    full_copies: tuple[str, ...] = ()
     settings: Mapping[str, str] = field(default_factory=dict)
 
     @property
@@ -48,7 +55,8 @@ class JudgedStep:
         match step.action:
             case Operation.MOVE_DISKS:
                 sources = singular_or_plural(step.disks, "its source", "their sources")
-                return f"move {join_with_and(step.disks)} to {step.storage}, and delete {sources}"
+                clone = ", which makes the linked clone a full copy" if self.full_copies else ""
+                return f"move {join_with_and(step.disks)} to {step.storage}, and delete {sources}{clone}"
             case Operation.MIGRATE:
                 return f"migrate from {self.node} to {nodes}" + (f", onto {step.storage}" if step.storage else "")
             case Operation.REPLICATE:
@@ -63,6 +71,8 @@ class JudgedStep:
         cost, parts = self.cost, []
         if cost.seconds:
             parts += [format_size(cost.bytes), f"about {format_duration(cost.seconds)}"]
+        if self.lent_rate:
+            parts.append(f"first copy limited to {self.lent_rate} MB/s for corosync")
         if cost.downtime_s:
             parts.append(f"down for about {format_duration(cost.downtime_s)}")
         if self.exposed_s:
@@ -91,12 +101,27 @@ def describe_settings(changes: Iterable[JobChange]) -> dict[str, str]:
     return texts
 
 
-def cost_of_copies(state: ClusterState, guest: Guest, jobs: Sequence[ReplicationJob]) -> Cost:
-    """Return the cost of a first copy by each of these jobs. A node runs its jobs one after the other."""
+def cost_of_copies(
+    state: ClusterState, guest: Guest, jobs: Sequence[ReplicationJob], keys: Collection[str] | None = None
+) -> Cost:
+    """Return the cost of a first copy by each of these jobs. A node runs its jobs one after the other.
+
+    :param keys: the disks that are copied; None for all.
+    """
     config = state.config(guest.vmid)
     if not jobs or config is None:
         return Cost()
-    size = sum(config.used.get(disk.key, disk.size or 0) for disk in replicated_disks(state, guest.vmid))
+    disks = (disk for disk in replicated_disks(state, guest.vmid) if keys is None or disk.key in keys)
+    size = sum(config.used.get(disk.key, disk.size or 0) for disk in disks)
     link = Rates.of(state, Thresholds()).rate
     seconds = sum(size / min(link, job.rate * 1e6 if job.rate else link) for job in jobs)
-    return Cost(size * len(jobs), UNTIL_A_RUN_S + seconds)
+    return Cost(size * len(jobs), UNTIL_A_RUN_S + seconds, link)
+
+
+def seconds_until_first_copy(
+    state: ClusterState, guest: Guest, jobs: Sequence[ReplicationJob], keys: Collection[str] | None = None
+) -> float:
+    """Return how long a guest usually waits until the first of these jobs has copied these disks."""
+    first = in_order_for_failover(jobs, state.rules_of(guest.sid))[:1]
+    copy = cost_of_copies(state, guest, first, keys)
+    return copy.seconds - UNTIL_A_RUN_S + USUALLY_UNTIL_A_RUN_S if copy.seconds else 0.0

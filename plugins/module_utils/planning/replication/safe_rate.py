@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 
 from ...checks.corosync_link import SLOWEST_USUAL_MBIT, exposed_nodes, limit_alone, safe_rates
@@ -44,3 +44,12 @@ def fills_only_link(state: ClusterState, job: ReplicationJob, keys: Collection[s
 def safe_rate_of(state: ClusterState, job: ReplicationJob) -> int:
     """Return the MB/s that a migration between the nodes of a job would get; 0 if their links are unknown."""
     return limit_alone(safe_rates(state, Thresholds()), job.source, job.target) * 1024 // 10**6
+
+
+def with_lent_rates(
+    state: ClusterState, jobs: Sequence[ReplicationJob], keys: Collection[str] | None
+) -> list[ReplicationJob]:
+    """Return the jobs with the rates that they have during a first copy which a task awaits."""
+    state = on_replication_network(state)
+    limited = {job.id: safe_rate_of(state, job) for job in jobs if not job.rate and fills_only_link(state, job, keys)}
+    return [replace(job, rate=limited[job.id]) if limited.get(job.id) else job for job in jobs]
