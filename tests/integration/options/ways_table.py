@@ -405,7 +405,7 @@ WAYS = {
             ),
         ],
     },
-    "execution/layout/rehearsal.py": {
+    "execution/layout/dry_run.py": {
         "replicas": [
             Way(
                 "guest_layout",

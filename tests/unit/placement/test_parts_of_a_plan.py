@@ -65,7 +65,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.re
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.schedule import Job, schedule
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.shortage import (
     ChoiceCost,
-    RoomClaim,
+    RoomDemand,
     cost_of,
     share_memory,
 )
@@ -347,7 +347,7 @@ def test_a_target_can_win_by_its_priority():
 def test_a_cost_adds_up_all_nodes_and_budgets():
     state = world(vm(101), vm(102, 2))
     claims = [
-        RoomClaim((guest.vmid,), guest.node, 1, (), 1, 0, 100, {guest.vmid: power_times(state, guest)}, 1, 1)
+        RoomDemand((guest.vmid,), guest.node, 1, (), 1, 0, 100, {guest.vmid: power_times(state, guest)}, 1, 1)
         for guest in state.guests
     ]
     budgets = [DisruptionBudget(str(vmid), 0, {vmid: ""}, frozenset()) for vmid in (101, 102)]
@@ -513,7 +513,7 @@ def test_a_repair_makes_the_cheapest_moves_that_are_allowed(state, policy, expec
 )
 def test_scarce_memory_keeps_the_most_guests_up_and_those_of_ha_first(claims, shares):
     made = [
-        RoomClaim(
+        RoomDemand(
             (at,), "pve1", size, tuple(targets), managed, 0.0, 300.0, {at: power_times(world(vm(101)), vm(101))}, 0
         )
         for at, (size, targets, managed) in enumerate(claims)

@@ -59,7 +59,7 @@ class GuestLists:
         for state in states:
             with_volumes = replace(state, replica_evidence=self._evidence(state))
             verdicts |= {job.id: judge_replica(with_volumes, job) for job in state.replication_jobs}
-        doubtful = {id for id, found in verdicts.items() if found.broken or found.job.disabled or not found.proven}
+        doubtful = {id for id, found in verdicts.items() if found.job.disabled or not found.can_replace_another}
         verdicts |= read_verdicts(self._session, doubtful)
         replicas: dict[int, dict[str, Replica]] = {state.guests[0].vmid: {} for state in states}
         for replica in verdicts.values():

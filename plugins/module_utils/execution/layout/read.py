@@ -101,9 +101,9 @@ def plan_for(seen: Resources, state: ClusterState, wish: Wish, replicas: dict[st
     """
     (guest,), (config,) = state.guests, state.guest_configs
     layout = _possible_layout(wish, state)
-    proven = [node for node, replica in replicas.items() if replica.proven and not replica.broken]
+    sound = [node for node, replica in replicas.items() if replica.can_replace_another]
     lacking = [node for node, replica in replicas.items() if replica.missing]
-    steps = plan_steps(state, layout, proven, lacking)
+    steps = plan_steps(state, layout, sound, lacking)
     return LayoutPlan(seen, state, guest, config=config, layout=layout, replicas=replicas, steps=steps)
 
 

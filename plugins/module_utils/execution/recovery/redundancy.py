@@ -65,7 +65,7 @@ def restore_redundancy(run: Recovery) -> list[ReplicationJob]:
         ]
         if not free:
             others = (judge_replica(judged, job) for job in jobs if job is not old)
-            if not any(replica.proven for replica in others):
+            if not any(replica.can_start_guest for replica in others):
                 without_replica.append(guest.label)
             continue
         target = min(free, key=lambda name: sum(job.target == name for job in run.state.replication_jobs))

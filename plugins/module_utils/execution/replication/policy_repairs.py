@@ -114,6 +114,6 @@ def _broken_replica_row(guest: Guest, replica: Replica, why: str) -> dict[str, A
         "label": guest.label,
         "job": replica.job.id,
         "target": replica.node,
-        "has_copy": replica.presumed and not replica.locked_by,
+        "has_copy": replica.can_start_guest,
         "why": why,
     }

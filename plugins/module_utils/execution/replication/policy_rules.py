@@ -118,7 +118,7 @@ class PolicyRules:
         copies = Copies.of(plan.guest.node, jobs, plan.jobs_afterwards, offline, self._ours.get(plan.guest.sid))
         if plan.removed:
             return replace(
-                copies, working=copies.complete.intersection(job.target for job in plan.kept if plan.usable(job))
+                copies, working=copies.complete.intersection(job.target for job in plan.kept if plan.takes_over(job))
             )
         return copies
 

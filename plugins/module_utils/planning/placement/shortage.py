@@ -13,14 +13,14 @@ from .budgets import DisruptionBudget
 from .downtime import PowerTimes, downtimes_in_order
 
 _VARIED = 16
-"""How many claims from each end of an order are tried at its other end."""
+"""How many demands from each end of an order are tried at its other end."""
 _ROUNDS = 3
 _REPACKED = 40
-"""The number of claims up to which all are packed again for one that does not fit. More fill the gaps by themselves."""
+"""The number of demands up to which all are packed again for one that does not fit. More fill the gaps anyway."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class RoomClaim:
+class RoomDemand:
     """Guests that leave a node together, or stay together.
 
     :ivar size: the bytes of memory that they use.
@@ -61,57 +61,57 @@ class ChoiceCost(NamedTuple):
     seconds: int
 
 
-Shares = dict[RoomClaim, str]
-"""The target of each claim that gets one."""
+Shares = dict[RoomDemand, str]
+"""The target of each demand that gets one."""
 
 
 def cost_of(
-    claims: Collection[RoomClaim], moving: Collection[RoomClaim], budgets: Sequence[DisruptionBudget]
+    demands: Collection[RoomDemand], moving: Collection[RoomDemand], budgets: Sequence[DisruptionBudget]
 ) -> ChoiceCost:
-    """Return what it costs if only these of the claims get a target."""
-    staying = [claim for claim in claims if claim not in moving]
-    down = {vmid for claim in staying for vmid in claim.vmids}
-    seconds = sum(map(_staying_s, group_by_key((claim.node, claim) for claim in staying).values()))
+    """Return what it costs if only these of the demands get a target."""
+    staying = [demand for demand in demands if demand not in moving]
+    down = {vmid for demand in staying for vmid in demand.vmids}
+    seconds = sum(map(_staying_s, group_by_key((demand.node, demand) for demand in staying).values()))
     return ChoiceCost(
         over_budget=sum(max(0, len(budget.members.keys() & down | budget.down) - budget.limit) for budget in budgets),
-        lifelines=sum(claim.lifelines for claim in staying if not claim.moving_s),
-        visitors=sum(claim.visitors for claim in staying),
-        managed=sum(claim.managed for claim in staying if not claim.moving_s),
-        seconds=round(seconds + sum(claim.moving_s for claim in moving)),
+        lifelines=sum(demand.lifelines for demand in staying if not demand.moving_s),
+        visitors=sum(demand.visitors for demand in staying),
+        managed=sum(demand.managed for demand in staying if not demand.moving_s),
+        seconds=round(seconds + sum(demand.moving_s for demand in moving)),
     )
 
 
-def _staying_s(claims: Sequence[RoomClaim]) -> float:
+def _staying_s(demands: Sequence[RoomDemand]) -> float:
     """Return the downtime of guests of one node that stay together."""
-    times = {vmid: item for claim in claims for vmid, item in claim.times.items()}
-    return sum(downtimes_in_order(times, claims[0].absence_s).values())
+    times = {vmid: item for demand in demands for vmid, item in demand.times.items()}
+    return sum(downtimes_in_order(times, demands[0].absence_s).values())
 
 
-def share_memory(claims: Sequence[RoomClaim], room: Mapping[str, int], budgets: Sequence[DisruptionBudget]) -> Shares:
+def share_memory(demands: Sequence[RoomDemand], room: Mapping[str, int], budgets: Sequence[DisruptionBudget]) -> Shares:
     """Return the shares with the least cost that were found.
 
-    Claims are admitted in an order, as long as they fit. That order is improved by one claim at a time.
+    Claims are admitted in an order, as long as they fit. That order is improved by one demand at a time.
 
-    :param room: the bytes that each target has for the claims.
+    :param room: the bytes that each target has for the demands.
     """
     protected = {vmid for budget in budgets for vmid in budget.members}
 
-    def worth(claim: RoomClaim) -> tuple[bool, bool, bool, bool, float]:
-        saved_s = _staying_s([claim]) - claim.moving_s
-        is_protected = not protected.isdisjoint(claim.vmids)
-        is_live = not claim.moving_s
+    def worth(demand: RoomDemand) -> tuple[bool, bool, bool, bool, float]:
+        saved_s = _staying_s([demand]) - demand.moving_s
+        is_protected = not protected.isdisjoint(demand.vmids)
+        is_live = not demand.moving_s
         return (
-            is_live and bool(claim.lifelines),
+            is_live and bool(demand.lifelines),
             is_protected,
-            bool(claim.visitors),
-            is_live and bool(claim.managed),
-            saved_s / claim.size,
+            bool(demand.visitors),
+            is_live and bool(demand.managed),
+            saved_s / demand.size,
         )
 
-    def cost(order: Sequence[RoomClaim]) -> ChoiceCost:
-        return cost_of(claims, _admit(order, room), budgets)
+    def cost(order: Sequence[RoomDemand]) -> ChoiceCost:
+        return cost_of(demands, _admit(order, room), budgets)
 
-    best = sorted((claim for claim in claims if claim.targets), key=worth, reverse=True)
+    best = sorted((demand for demand in demands if demand.targets), key=worth, reverse=True)
     for _round in range(_ROUNDS):
         better = min([best, *_variations(best)], key=cost)
         if better is best:
@@ -120,35 +120,35 @@ def share_memory(claims: Sequence[RoomClaim], room: Mapping[str, int], budgets: 
     return _admit(best, room)
 
 
-def _variations(order: list[RoomClaim]) -> Iterator[list[RoomClaim]]:
-    """Yield the orders in which one of the last claims comes first, or one of the largest comes last."""
+def _variations(order: list[RoomDemand]) -> Iterator[list[RoomDemand]]:
+    """Yield the orders in which one of the last demands comes first, or one of the largest comes last."""
     for chosen in order[-_VARIED:]:
-        yield [chosen, *(claim for claim in order if claim is not chosen)]
-    for chosen in sorted(order, key=lambda claim: -claim.size)[:_VARIED]:
-        yield [*(claim for claim in order if claim is not chosen), chosen]
+        yield [chosen, *(demand for demand in order if demand is not chosen)]
+    for chosen in sorted(order, key=lambda demand: -demand.size)[:_VARIED]:
+        yield [*(demand for demand in order if demand is not chosen), chosen]
 
 
-def _admit(order: Sequence[RoomClaim], room: Mapping[str, int]) -> Shares:
-    """Give targets to the claims in this order, as far as all that were admitted fit."""
+def _admit(order: Sequence[RoomDemand], room: Mapping[str, int]) -> Shares:
+    """Give targets to the demands in this order, as far as all that were admitted fit."""
     shares: Shares = {}
     left = dict(room)
-    for claim in order:
-        if target := next((node for node in claim.targets if left[node] >= claim.size), None):
-            shares[claim] = target
-            left[target] -= claim.size
-        elif len(shares) < _REPACKED and claim.size <= sum(left.values()):
-            shares, left = _pack([*shares, claim], room) or (shares, left)
+    for demand in order:
+        if target := next((node for node in demand.targets if left[node] >= demand.size), None):
+            shares[demand] = target
+            left[target] -= demand.size
+        elif len(shares) < _REPACKED and demand.size <= sum(left.values()):
+            shares, left = _pack([*shares, demand], room) or (shares, left)
     return shares
 
 
-def _pack(claims: Sequence[RoomClaim], room: Mapping[str, int]) -> tuple[Shares, dict[str, int]] | None:
-    """Put each claim where it fits most tightly, and return the shares and what is left; None if one does not fit."""
+def _pack(demands: Sequence[RoomDemand], room: Mapping[str, int]) -> tuple[Shares, dict[str, int]] | None:
+    """Put each demand where it fits most tightly, and return the shares and what is left; None if one does not fit."""
     shares: Shares = {}
     left = dict(room)
-    for claim in sorted(claims, key=lambda claim: (len(claim.targets) > 1, -claim.size)):
-        target = min((node for node in claim.targets if left[node] >= claim.size), key=left.__getitem__, default=None)
+    for demand in sorted(demands, key=lambda demand: (len(demand.targets) > 1, -demand.size)):
+        target = min((node for node in demand.targets if left[node] >= demand.size), key=left.__getitem__, default=None)
         if target is None:
             return None
-        shares[claim] = target
-        left[target] -= claim.size
+        shares[demand] = target
+        left[target] -= demand.size
     return shares, left

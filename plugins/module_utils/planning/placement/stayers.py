@@ -18,7 +18,7 @@ from .estimate import Rates
 from .placed import PlacedGuest
 from .plan import How
 from .policy import Pinned
-from .shortage import ChoiceCost, RoomClaim, Shares, cost_of, share_memory
+from .shortage import ChoiceCost, RoomDemand, Shares, cost_of, share_memory
 from .targets import TargetSearch
 from .ways import reason_to_stay, restart_downtime_s
 
@@ -64,8 +64,8 @@ def _choose_by_cost(search: TargetSearch) -> None:
 def cost_of_choice(search: TargetSearch) -> ChoiceCost:
     """Return what the restarts and the shutdowns of a finished search cost."""
     rates = Rates.of(search.state, search.policy.judge.thresholds)
-    staying = [_claim(search, (guest,), [], rates) for guest in _going_down(search)]
-    moving = {_claim(search, (item.guest,), [[item]], rates) for item in search.placed.values()}
+    staying = [_demand(search, (guest,), [], rates) for guest in _going_down(search)]
+    moving = {_demand(search, (item.guest,), [[item]], rates) for item in search.placed.values()}
     return cost_of([*staying, *moving], moving, _budgets(search))
 
 
@@ -108,30 +108,30 @@ def _share_memory_again(search: TargetSearch, budgets: Sequence[DisruptionBudget
             units[item.guest,] = search.undo_placement(item.guest.vmid).target
     rates = Rates.of(search.state, search.policy.judge.thresholds)
     search.ledger.relaxed = True
-    claims = []
+    demands = []
     for unit, target in units.items():
         ways = search.mildest_ways(unit, target) if search.has_choice(unit) else []
-        claims.append(_claim(search, unit, ways, rates))
+        demands.append(_demand(search, unit, ways, rates))
     room = {node.name: max(0, search.ledger.memory_left(node.name)) for node in search.open_nodes}
     search.ledger.relaxed = False
-    open_claims = [claim for claim in claims if claim.targets or search.held.keys().isdisjoint(claim.vmids)]
-    _place_as_shared(search, open_claims, share_memory(claims, room, budgets))
+    open_claims = [demand for demand in demands if demand.targets or search.held.keys().isdisjoint(demand.vmids)]
+    _place_as_shared(search, open_claims, share_memory(demands, room, budgets))
 
 
-def _place_as_shared(search: TargetSearch, claims: Sequence[RoomClaim], shares: Shares) -> None:
+def _place_as_shared(search: TargetSearch, demands: Sequence[RoomDemand], shares: Shares) -> None:
     """Place the guests that have got a share. The others look for a target afterwards, or for why there is none."""
     rest = []
-    for claim in claims:
-        unit = tuple(filter(None, map(search.state.guest, claim.vmids)))
+    for demand in demands:
+        unit = tuple(filter(None, map(search.state.guest, demand.vmids)))
         for guest in unit:
             search.held.pop(guest.vmid, None)
-        if claim not in shares or not search.place_on(unit, shares[claim]):
+        if demand not in shares or not search.place_on(unit, shares[demand]):
             rest.append(unit)
     for unit in rest:
         search.place_unit(unit)
 
 
-def _claim(search: TargetSearch, unit: Unit, ways: Sequence[Sequence[PlacedGuest]], rates: Rates) -> RoomClaim:
+def _demand(search: TargetSearch, unit: Unit, ways: Sequence[Sequence[PlacedGuest]], rates: Rates) -> RoomDemand:
     """Return the size of a group of guests, and what it costs if they leave or stay.
 
     :param ways: the guests as placed on each node that would take them.
@@ -142,7 +142,7 @@ def _claim(search: TargetSearch, unit: Unit, ways: Sequence[Sequence[PlacedGuest
         restarts = [item.judged.facts for item in way if item.judged.facts.mode is Mode.RESTART]
         costs[way[0].target] = sum(_more_restarts(search, move) * restart_downtime_s(move, rates) for move in restarts)
     moving_s = min(costs.values(), default=0.0)
-    return RoomClaim(
+    return RoomDemand(
         vmids=tuple(guest.vmid for guest in unit),
         node=node,
         size=max(1, sum(guest.memory_in_use for guest in unit if guest.running)),

@@ -8,7 +8,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
-from ...model.moves.room import Place, Room
+from ...model.moves.footprint import Footprint, Place
 from .outlook import UNTIL_A_RUN_S, JudgedStep
 from .steps import Operation
 
@@ -17,17 +17,17 @@ MOST_AT_ONCE = 32
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Turn:
+class GuestSteps:
     """All steps of one guest. It holds what they need from the first to the last, so it never waits without failover.
 
     :ivar holds: what it cannot share, each with its user: the guest, or the node that runs its jobs.
-    :ivar after: the earlier turns that make room for it.
+    :ivar after: the earlier guests that make room for it.
     """
 
     vmid: int
     steps: Sequence[JudgedStep]
     holds: Mapping[str, object]
-    after: frozenset[Turn]
+    after: frozenset[GuestSteps]
 
     @property
     def moves(self) -> bool:
@@ -39,26 +39,26 @@ class Turn:
         return any(judged.exposed_s for judged in self.steps)
 
 
-def plan_turns(
-    guests: Iterable[tuple[int, Sequence[JudgedStep], Sequence[Room]]], narrow: Collection[str]
-) -> list[Turn]:
-    """Return a turn for each guest.
+def schedule_guests(
+    guests: Iterable[tuple[int, Sequence[JudgedStep], Sequence[Footprint]]], narrow: Collection[str]
+) -> list[GuestSteps]:
+    """Return the steps of each guest, with what they wait for.
 
-    :param guests: in the order of the plan: the VMID, the steps, and its room before them and after each.
+    :param guests: in the order of the plan: the VMID, the steps, and its footprint before them and after each.
     :param narrow: the nodes whose only link corosync needs.
     """
-    turns: list[Turn] = []
-    givers: dict[Place, list[Turn]] = defaultdict(list)
-    earlier: dict[int, list[Turn]] = defaultdict(list)
-    for vmid, steps, rooms in guests:
-        ever = set().union(*rooms)
-        takes = {place for place, _disk in ever - rooms[0].keys()}
+    planned: list[GuestSteps] = []
+    givers: dict[Place, list[GuestSteps]] = defaultdict(list)
+    earlier: dict[int, list[GuestSteps]] = defaultdict(list)
+    for vmid, steps, footprints in guests:
+        ever = set().union(*footprints)
+        takes = {place for place, _disk in ever - footprints[0].keys()}
         after = frozenset(earlier[vmid]).union(*(givers[place] for place in takes))
-        turns.append(Turn(vmid, steps, _holds(vmid, steps, narrow), after=after))
-        earlier[vmid].append(turns[-1])
-        for given in {place for place, _disk in ever - rooms[-1].keys()}:
-            givers[given].append(turns[-1])
-    return turns
+        planned.append(GuestSteps(vmid, steps, _holds(vmid, steps, narrow), after=after))
+        earlier[vmid].append(planned[-1])
+        for given in {place for place, _disk in ever - footprints[-1].keys()}:
+            givers[given].append(planned[-1])
+    return planned
 
 
 def _holds(vmid: int, steps: Sequence[JudgedStep], narrow: Collection[str]) -> dict[str, object]:
@@ -85,35 +85,35 @@ def _holds(vmid: int, steps: Sequence[JudgedStep], narrow: Collection[str]) -> d
     return holds
 
 
-def next_turns(left: Collection[Turn], running: Collection[Turn], parallel: int) -> Iterator[Turn]:
-    """Yield the turns that may begin now.
+def next_guests(left: Collection[GuestSteps], running: Collection[GuestSteps], parallel: int) -> Iterator[GuestSteps]:
+    """Yield the guests that may begin now.
 
     :param left: all that have not ended, in the order of the plan.
     :param parallel: the most guests that migrate or move disks at a time; 0 for no limit.
     """
-    held = {name: user for turn in running for name, user in turn.holds.items()}
-    count, moving = len(running), sum(turn.moves for turn in running)
-    for turn in left:
+    held = {name: user for entry in running for name, user in entry.holds.items()}
+    count, moving = len(running), sum(entry.moves for entry in running)
+    for entry in left:
         if count == MOST_AT_ONCE:
             return
-        if turn in running or any(held.get(name, user) != user for name, user in turn.holds.items()):
+        if entry in running or any(held.get(name, user) != user for name, user in entry.holds.items()):
             continue
-        if (parallel and moving >= parallel and turn.moves) or any(other in left for other in turn.after):
+        if (parallel and moving >= parallel and entry.moves) or any(other in left for other in entry.after):
             continue
-        held |= turn.holds
-        count, moving = count + 1, moving + turn.moves
-        yield turn
+        held |= entry.holds
+        count, moving = count + 1, moving + entry.moves
+        yield entry
 
 
-def expected_ends(turns: Sequence[Turn], parallel: int) -> list[float]:
-    """Return the seconds after which the first, the second and each further turn has ended."""
-    left, now, found = dict.fromkeys(turns), 0.0, []
-    ends: dict[Turn, float] = {}
+def expected_ends(planned: Sequence[GuestSteps], parallel: int) -> list[float]:
+    """Return the seconds after which the first, the second and each further guest has ended."""
+    left, now, found = dict.fromkeys(planned), 0.0, []
+    ends: dict[GuestSteps, float] = {}
     while left:
-        for turn in list(next_turns(left, ends, parallel)):
-            node = turn.steps[0].node
+        for entry in list(next_guests(left, ends, parallel)):
+            node = entry.steps[0].node
             queued = (end - UNTIL_A_RUN_S for other, end in ends.items() if other.steps[0].node == node)
-            ends[turn] = max([now, *queued]) + sum(judged.cost.seconds for judged in turn.steps)
+            ends[entry] = max([now, *queued]) + sum(judged.cost.seconds for judged in entry.steps)
         first = min(ends, key=ends.__getitem__)
         now = ends.pop(first)
         found.append(now)

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The room that one guest takes in a cluster, and the free space after that has changed."""
+"""The footprint of one guest: what it takes in a cluster, and the free space after that has changed."""
 
 from __future__ import annotations
 
@@ -21,14 +21,14 @@ class Place(NamedTuple):
     pool: str
 
 
-Room = dict[tuple[Place, str], tuple[int, int]]
+Footprint = dict[tuple[Place, str], tuple[int, int]]
 """The least and the most bytes that a guest takes, by place and disk."""
 
 
-def room_of(state: ClusterState) -> Room:
+def footprint_of(state: ClusterState) -> Footprint:
     """Return where the one guest of a state runs, and what its disks and their replicas take."""
     (guest,), (config,) = state.guests, state.guest_configs
-    room: Room = {(Place(guest.node, ""), ""): (0, 0)}
+    footprint: Footprint = {(Place(guest.node, ""), ""): (0, 0)}
     replicated = replicated_disks(state, guest.vmid)
     for disk in config.disks:
         storage = state.storage(disk.storage or "")
@@ -38,12 +38,12 @@ def room_of(state: ClusterState) -> Room:
         is_thick = storage.can.thin == "never" or (zfs is not None and not zfs.thin)
         used = size if is_thick else config.used.get(disk.key)
         for node in (guest.node, *(state.replicas_of(guest) if disk in replicated else ())):
-            room[_place(storage, node), disk.key] = (0, size) if used is None else (used, used)
-    return room
+            footprint[_place(storage, node), disk.key] = (0, size) if used is None else (used, used)
+    return footprint
 
 
-def statuses_after(state: ClusterState, before: Room, after: Room) -> tuple[StorageStatus, ...]:
-    """Return the storages after a guest has changed its room. In doubt, it takes much and gives little."""
+def statuses_after(state: ClusterState, before: Footprint, after: Footprint) -> tuple[StorageStatus, ...]:
+    """Return the storages after a guest has changed its footprint. In doubt, it takes much and gives little."""
     taken = Counter[Place]()
     for place, disk in after.keys() - before.keys():
         taken[place] += after[place, disk][1]

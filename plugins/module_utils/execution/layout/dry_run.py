@@ -7,7 +7,7 @@ Each step gets the checks of its operation. Only the failover is judged once, be
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -16,7 +16,6 @@ from ...api.errors import ApiError, Conflict, Invalid, MobilityError, NodeUnreac
 from ...api.session import Session
 from ...checks import backup, disks, ha_recovery, space
 from ...checks.afterwards import new_findings
-from ...checks.corosync_link import FLOODED
 from ...checks.effects import RULE_IS_WRITTEN
 from ...checks.failover import FAILOVER_LOST, check_failover_kept, copied_replicas, nodes_with_disks
 from ...checks.finding import Finding, Severity
@@ -32,7 +31,7 @@ from ...checks.skipped_disks import SKIPPED, check_no_disk_left_out
 from ...common.ignoring import ignoring
 from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import GuestConfig
-from ...model.moves.room import Room, room_of
+from ...model.moves.footprint import Footprint, footprint_of
 from ...model.moves.state_after import (
     state_after_disk_moves,
     state_after_migration,
@@ -42,27 +41,21 @@ from ...model.moves.state_after import (
     with_space_taken,
 )
 from ...model.moves.volume_transfer import Route
-from ...model.replication.jobs import ReplicationJob
 from ...model.state import ClusterState
 from ...model.storage.disk import DiskKind
 from ...model.storage.storages import SeenVolume
 from ...model.verdicts.replica import replicated_disks
 from ...planning.layout.outlook import (
-    USUALLY_UNTIL_A_RUN_S,
     JudgedStep,
-    cost_of_copies,
     describe_settings,
-    seconds_until_first_copy,
 )
 from ...planning.layout.rule import change_of_rule
 from ...planning.layout.steps import LayoutStep, Operation
 from ...planning.layout.wish import is_of_user, users_replicas
-from ...planning.placement.cost import Cost, cost_of_copy, expected_cost
+from ...planning.placement.cost import Cost, expected_cost
 from ...planning.replication.ha_rules import HaJudgement, WantedRule, rules_after
 from ...planning.replication.replica_set import plan_guest_jobs
 from ...planning.replication.risks import wrong_choices_by_rules
-from ...planning.replication.safe_rate import with_lent_rates
-from ...planning.storage.copy_points import between_copies
 from ...work.claims import ReplicaClaim
 from ..changes import refuse_blocking
 from ..move.policy import resolve_placement
@@ -75,8 +68,7 @@ from ..replication.shortfall import describe_failing_job
 from ..rights import recent_rights, require_privileges
 from ..storage import move_disk
 from ..storage.prepare import decide_disks
-from ..storage.replicas import is_awaited
-from ..storage.work import DiskWork
+from .costs import StepCosts
 from .read import LayoutPlan
 from .request import LayoutRequest
 from .snapshot import partners_of, read_state
@@ -100,12 +92,12 @@ _MAY_NOT_FIT = frozenset(kind.id for kind in (disks.SPACE_UNSURE, space.SPACE_UN
 
 
 @dataclass(slots=True)
-class Rehearsal:
+class DryRun:
     """The steps of a plan with their costs, and what was found.
 
     :ivar state: the cluster after the steps that have been judged.
     :ivar warnings: what the checks of jobs have to say.
-    :ivar rooms: the room that the guest takes at the start, and after each step.
+    :ivar footprints: what the guest takes at the start, and after each step.
     :ivar new_replicas: the space that its first copies take.
     """
 
@@ -116,7 +108,7 @@ class Rehearsal:
     steps: list[JudgedStep] = field(default_factory=list)
     findings: list[Finding] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
-    rooms: list[Room] = field(default_factory=list)
+    footprints: list[Footprint] = field(default_factory=list)
     new_replicas: list[ReplicaClaim] = field(default_factory=list)
 
     @property
@@ -138,7 +130,7 @@ class Rehearsal:
         self._require_nodes_online()
         # A job that an interrupted run has made for its migration was never part of the guest's failover.
         start = replace(self.own_state, replication_jobs=tuple(filter(is_of_user, self.own_state.replication_jobs)))
-        self.rooms.append(room_of(self.own_state))
+        self.footprints.append(footprint_of(self.own_state))
         judges = {
             Operation.MOVE_DISKS: self._move_disks,
             Operation.MIGRATE: self._migrate,
@@ -155,7 +147,7 @@ class Rehearsal:
                 drop_interim_findings(error, self.guest)
                 raise
             self.steps.append(judged if had_failover else replace(judged, exposed_s=0.0))
-            self.rooms.append(room_of(self.own_state))
+            self.footprints.append(footprint_of(self.own_state))
         self.findings = [found for found in self.findings if found.id not in _ABOUT_PROTECTION]
         self._judge_end(start, self.own_state)
 
@@ -273,42 +265,12 @@ class Rehearsal:
         size = sum(move.needs.most if move.target.can.filled_by_mirror else move.needs.least for move in moves)
         self.state = with_space_taken(self.state, step.storage, self.guest.node, size)
         jobs = [job for job in after.replication_jobs if job.target in step.nodes]
-        judged = self._cost_of_moves(step, work, jobs)
-        if is_exposed and not jobs:
-            judged = replace(judged, exposed_s=judged.cost.seconds)
-        elif is_exposed:
-            judged = replace(
-                judged, exposed_s=judged.exposed_s + cost_of_copy(work.steps[0].bytes, None, work.limit).seconds
-            )
+        judged = StepCosts(self.state, self.guest, self.request.accept).of_moves(
+            step, work, jobs, is_exposed=is_exposed
+        )
         return replace(
             judged, full_copies=tuple(move.disk.key for move in moves if move.disk.base and not move.renamed)
         )
-
-    def _cost_of_moves(self, step: LayoutStep, work: DiskWork, jobs: Sequence[ReplicationJob]) -> JudgedStep:
-        """Return a step with its moves and their copies. A disk has no replica from its arrival until its copy."""
-        state, guest = self.own_state, self.guest
-        cost, exposed_s, lent_rate = work.cost, 0.0, 0
-        exposing = {disk.key for disk in replicated_disks(state, guest.vmid)}
-        gets_copies = bool(jobs) and is_awaited(guest, self.request.accept)
-        for group in between_copies(work.steps, lambda item: gets_copies and work.is_long_and_live(item)):
-            keys = [item.disk.key for item in group if item.disk.key in exposing and not item.renamed]
-            if not keys:
-                continue
-            limited = self._with_lent_rates(jobs, keys)
-            lent_rate = lent_rate or _lent_rate(jobs, limited)
-            copies = cost_of_copies(state, guest, limited, keys)
-            cost = replace(cost, bytes=cost.bytes + copies.bytes, seconds=cost.seconds + copies.seconds)
-            after_first = group[[item.disk.key for item in group].index(keys[0]) + 1 :]
-            exposed_s += cost_of_copy(sum(item.bytes for item in after_first), None, work.limit).seconds
-            exposed_s += seconds_until_first_copy(state, guest, limited, keys)
-        return JudgedStep(step, guest.node, cost, exposed_s=exposed_s, lent_rate=lent_rate)
-
-    def _with_lent_rates(
-        self, jobs: Sequence[ReplicationJob], keys: Collection[str] | None
-    ) -> Sequence[ReplicationJob]:
-        if not jobs or FLOODED.id in self.request.accept or not self.state.knows("node_facts"):
-            return jobs
-        return with_lent_rates(self.state, jobs, keys)
 
     def _look_for_moved_cloudinit(self, node: str) -> None:
         """Note an old volume on a node that has the name which the cloud-init drive gets on its new storage."""
@@ -376,9 +338,8 @@ class Rehearsal:
                 self.new_replicas.append(claim)
 
         first = [todo.after[job.id] for job in todo.wanted if not job.last_sync]
-        limited = self._with_lent_rates(first, None) if request.settings.rate is None else first
-        cost = cost_of_copies(self.state, guest, limited)
-        exposed_s = seconds_until_first_copy(self.state, guest, limited) or USUALLY_UNTIL_A_RUN_S
+        costs = StepCosts(self.state, guest, self.request.accept, may_lend_rate=request.settings.rate is None)
+        judged = costs.of_jobs(step, first, is_exposed=is_exposed)
         now = self.state.collected_at or 1
         jobs = [
             replace(job, last_sync=now, fail_count=0, seen=True) if job.target in todo.targets else job
@@ -386,16 +347,8 @@ class Rehearsal:
         ]
         jobs += [replace(job, removing="full") for job in todo.superfluous if todo.missing_for_removal(job, "full")]
         self.state = with_guest(self.state, replace(self.own_state, replication_jobs=tuple(jobs)))
-        is_idle = request.present and not todo.changes and not step.retries and all(map(todo.proven, todo.wanted))
-        return JudgedStep(
-            step,
-            guest.node,
-            cost,
-            exposed_s=exposed_s if is_exposed else 0.0,
-            changes=not is_idle,
-            lent_rate=_lent_rate(first, limited),
-            settings=describe_settings(todo.changes),
-        )
+        is_idle = request.present and not todo.changes and not step.retries and all(map(todo.needs_no_run, todo.wanted))
+        return replace(judged, changes=not is_idle, settings=describe_settings(todo.changes))
 
     def _set_rule(self, step: LayoutStep, _is_exposed: bool) -> JudgedStep:
         state, guest = self.state, self.guest
@@ -418,16 +371,16 @@ class Rehearsal:
         return JudgedStep(step, guest.node, Cost(), changes=change != HaJudgement())
 
 
-def rehearse(session: Session, request: LayoutRequest, plan: LayoutPlan, *, starts: bool) -> Rehearsal:
+def run_dry(session: Session, request: LayoutRequest, plan: LayoutPlan, *, starts: bool) -> DryRun:
     """Judge the steps of a plan.
 
     :param starts: whether the guest is off, and is started before the first step.
     :raises MobilityError: the layout is refused.
     """
     state = read_state(session, [plan])
-    rehearsal = Rehearsal(session, request, plan, state=with_guest_started(state, plan.guest.vmid) if starts else state)
-    rehearsal.judge()
-    return rehearsal
+    dry_run = DryRun(session, request, plan, state=with_guest_started(state, plan.guest.vmid) if starts else state)
+    dry_run.judge()
+    return dry_run
 
 
 def drop_interim_findings(error: MobilityError, guest: Guest) -> None:
@@ -439,11 +392,6 @@ def drop_interim_findings(error: MobilityError, guest: Guest) -> None:
 
     if findings := error.details.get("findings"):
         error.details["findings"] = [found for found in findings if not is_interim(found)]
-
-
-def _lent_rate(jobs: Sequence[ReplicationJob], limited: Sequence[ReplicationJob]) -> int:
-    """Return the lowest rate that one of the jobs has only for its first copy; 0 if none has."""
-    return min((int(lent.rate or 0) for job, lent in zip(jobs, limited, strict=True) if lent != job), default=0)
 
 
 def _would_survive(state: ClusterState) -> bool:
