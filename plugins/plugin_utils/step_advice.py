@@ -18,6 +18,11 @@ _NAMES_ITS_COMMAND = re.compile(r"pve\.mobility\.\w|\b(move_disk|replication_job
 
 def with_modules_named(text: str) -> str:
     """Return a message that also says which module takes each advised option that ``guest_layout`` lacks."""
+    # Each guest of a task has a line of its own.
+    return "\n".join(map(_with_modules_named, text.split("\n")))
+
+
+def _with_modules_named(text: str) -> str:
     added = []
     for modules, options in group_by_key(_options_of_steps(text)).items():
         names = " or ".join(dict.fromkeys(options))

@@ -26,6 +26,7 @@ from ..time_limit import DEFAULT_TIMEOUT_S
 from . import consent
 from .compare import cluster_row, compared_items, verdict, warnings_about
 from .debts import KIND
+from .ha_replicas import steps_for_new_replicas
 from .placement import await_moves
 from .plan import make_plan, plan_id
 from .resolve import Comparison, read_comparison
@@ -91,7 +92,12 @@ def run(
                 # The record of the earlier run is removed at the end, also if it owes nothing.
                 work.require_lease()
             if _carry_out(work, steps):
-                after = list(compared_items(_compare_completely(session, wanted), speeds))
+                end = _compare_completely(session, wanted)
+                if late := steps_for_new_replicas(work, end, steps):
+                    steps = [*steps, *late]
+                    _carry_out(work, late)
+                    end = _compare_completely(session, wanted)
+                after = list(compared_items(end, speeds))
     # Later steps may have taken hours since a guest was moved.
     ends, notes = close_run(session, work.moved.values())
     work.warnings += [*(f"{end.sentence}." for end in ends.values() if end.sentence), *notes]

@@ -42,10 +42,12 @@ class StepCosts:
         """
         limited = self._with_lent_rates(first, None)
         until_failover_s = seconds_until_first_copy(self.state, self.guest, limited) or USUALLY_UNTIL_A_RUN_S
+        cost = cost_of_copies(self.state, self.guest, limited)
         return JudgedStep(
             step,
             self.guest.node,
-            cost_of_copies(self.state, self.guest, limited),
+            cost,
+            network_rate=cost.rate,
             exposed_s=until_failover_s if is_exposed else 0.0,
             lent_rate=_lent_rate(first, limited),
         )
@@ -57,7 +59,7 @@ class StepCosts:
         state, guest = self.state, self.guest
         on_zfs = {disk.key for disk in replicated_disks(state, guest.vmid)}
         gets_copies = bool(jobs) and is_awaited(guest, self.accept)
-        cost, exposed_s, lent_rate = work.cost, 0.0, 0
+        cost, exposed_s, lent_rate, network_rate = work.cost, 0.0, 0, 0.0
         for group in between_copies(work.steps, lambda move: gets_copies and work.is_long_and_live(move)):
             new = [move for move in group if move.disk.key in on_zfs and not move.renamed]
             if is_exposed:
@@ -71,8 +73,9 @@ class StepCosts:
                 cost = replace(cost, bytes=cost.bytes + copies.bytes, seconds=cost.seconds + copies.seconds)
                 exposed_s += seconds_until_first_copy(state, guest, limited, keys)
                 lent_rate = lent_rate or _lent_rate(jobs, limited)
+                network_rate = copies.rate
                 is_exposed = False
-        return JudgedStep(step, guest.node, cost, exposed_s=exposed_s, lent_rate=lent_rate)
+        return JudgedStep(step, guest.node, cost, exposed_s=exposed_s, lent_rate=lent_rate, network_rate=network_rate)
 
     def _with_lent_rates(
         self, jobs: Sequence[ReplicationJob], keys: Collection[str] | None

@@ -316,7 +316,7 @@ class DryRun:
         for volume in facts.volumes:
             self.state = with_space_taken(self.state, volume.to, facts.target.name, route.space(volume).least)
         cost = expected_cost(facts)
-        return JudgedStep(step, guest.node, cost, exposed_s=cost.seconds if is_exposed else 0.0)
+        return JudgedStep(step, guest.node, cost, exposed_s=cost.seconds if is_exposed else 0.0, network_rate=cost.rate)
 
     def _change_jobs(self, step: LayoutStep, is_exposed: bool) -> JudgedStep:
         guest, nodes = self.guest, {node.name: node for node in self.state.nodes}

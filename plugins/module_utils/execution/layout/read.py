@@ -135,11 +135,14 @@ def _possible_layout(wish: Wish, state: ClusterState) -> Layout:
         if storage is None:
             hint = suggest_name(name, (item.id for item in state.storages))
             message = f"The cluster has no storage {name}, or the user may not see it.{hint}"
-            raise NotFound(message, path=f"/storage/{name}", privileges=["Datastore.Audit", "Datastore.AllocateSpace"])
+            privileges = ["Datastore.Audit", "Datastore.AllocateSpace"]
+            raise NotFound(message, path=f"/storage/{name}", privileges=privileges, storage=name)
         if not storage.on(layout.node):
             raise Invalid(
-                f"{guest.label} cannot be on {layout.node} with disks on {name}, which is not available there. Set"
-                f" storage to one that {layout.node} has."
+                f"{guest.label} cannot be on {layout.node} with disks on {name}, which is not available there. Add"
+                f" {layout.node} to the nodes of {name}.",
+                storage=name,
+                node=layout.node,
             )
     is_on_zfs = any(item.id in names and item.type == ZFS and not item.shared for item in state.storages)
     if layout.replicas and not is_on_zfs and (layout.names_replicas or layout.disks or layout.node != guest.node):

@@ -7,7 +7,9 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from ...api.errors import Invalid, MobilityError
 from ...checks.finding import Finding
+from ...checks.replication_jobs import STORAGE
 from ...common.grouped import group_by_key
 from ...common.quantity import format_count, format_duration, format_short_list, format_size
 from ...model.state import ClusterState
@@ -56,6 +58,16 @@ def _describe_with_jobs(state: ClusterState) -> Result:
     layout = _describe(state)
     jobs = {job.target: describe_job(job) for job in state.replication_jobs}
     return layout | {"replicas": {node: jobs[node] for node in layout["replicas"]}}
+
+
+def advice_on_missing_storage(error: MobilityError, *, check: bool) -> str:
+    """Return a further sentence, with a blank before it, if a refusal is about a storage that a node lacks."""
+    is_about_replica = any(found["id"] == STORAGE.id for found in error.details.get("findings", ()))
+    if check and (is_about_replica or "storage" in error.details):
+        return " If an earlier task of this play changes that storage, check mode cannot see it."
+    if {"storage", "node"} <= error.details.keys() and isinstance(error, Invalid):
+        return f" Or set storage to one that {error.details['node']} has."
+    return ""
 
 
 def joined(first: Result, second: Result) -> Result:

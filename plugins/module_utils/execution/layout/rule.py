@@ -40,11 +40,13 @@ from .snapshot import partners_of
 class GuestRule:
     """The rule of one guest.
 
+    :ivar has_jobs: whether the guest has replication jobs while its disks move.
     :ivar has_changed: whether it was written.
     """
 
     session: Session
     plan: LayoutPlan
+    has_jobs: bool = False
     has_changed: bool = False
     _arrived: set[str] = field(default_factory=set)
 
@@ -81,9 +83,12 @@ class GuestRule:
         """Keep the guest on its node, if replicas have yet to get this disk."""
         storage = self.plan.state.storage(disk.storage or "")
         is_on_zfs = storage is not None and storage.type == ZFS and not storage.shared
-        if is_on_zfs and disk.replicable and self.plan.layout.replicas and disk.volid not in self._arrived:
-            self._arrived.add(disk.volid)
+        if not (is_on_zfs and disk.replicable and self.plan.layout.replicas) or disk.volid in self._arrived:
+            return
+        # A run that has begun since an earlier disk arrived lacks this one. Without a job, there is none.
+        if self.has_jobs or not self._arrived:
             self._narrow(staying=())
+        self._arrived.add(disk.volid)
 
     def on_copy(self) -> None:
         """Give a rule that waits for copies the nodes that have got theirs."""

@@ -99,11 +99,7 @@ def parse_maintenance(answer: Mapping[str, Any], node: str, rows: Iterable[Mappi
     elsewhere = [item for item in services if item.node != node]
     lrm = (answer.get("lrm_status") or {}).get(node) or {}
     request = (manager.get("node_request") or {}).get(node) or {}
-    to_return = tuple(
-        sid
-        for sid, row in sorted((manager.get("service_status") or {}).items())
-        if row.get("maintenance_node") == node and row.get("node") != node
-    )
+    to_return = tuple(sid for sid, home in parse_maintenance_homes(answer).items() if home == node)
     queued = any(row.get("id") == f"lrm:{node}" and parse_bool(row.get("maintenance-request-queued")) for row in rows)
     return Maintenance(
         node=node,
@@ -119,3 +115,11 @@ def parse_maintenance(answer: Mapping[str, Any], node: str, rows: Iterable[Mappi
         disarmed=status.disarm_mode,
         queued=queued,
     )
+
+
+def parse_maintenance_homes(answer: Mapping[str, Any]) -> dict[str, str]:
+    """Return by resource ID the node that a guest has left for its maintenance mode, from HA's ``manager_status``."""
+    rows = sorted(((answer.get("manager_status") or {}).get("service_status") or {}).items())
+    return {
+        sid: row["maintenance_node"] for sid, row in rows if row.get("maintenance_node") not in (None, row.get("node"))
+    }

@@ -16,7 +16,7 @@ from ...model.state import ClusterState
 from ...model.verdicts.replica import replicated_disks
 from ..placement.cost import Cost
 from ..placement.estimate import Rates
-from ..replication.failover import in_order_for_failover
+from ..replication.failover import failover_ranks
 from ..replication.replica_set import JobChange, describe_job, describe_overwritten_copy
 from .steps import LayoutStep, Operation
 
@@ -34,6 +34,7 @@ class JudgedStep:
     :ivar exposed_s: how long HA cannot recover the guest during this step, although it could at the start.
     :ivar changes: whether the step changes something. Otherwise it only waits for jobs, or reports on them.
     :ivar lent_rate: the MB/s to which the task limits the copies of jobs without a rate; 0 if it does not.
+    :ivar network_rate: the bytes a second that are assumed between nodes; 0 if the step sends nothing.
     :ivar full_copies: the disks of a linked clone that no longer share data with their template.
     :ivar settings: the schedule and rate that the step gives the job to each node, in words.
     """
@@ -44,6 +45,7 @@ class JudgedStep:
     exposed_s: float = 0.0
     changes: bool = True
     lent_rate: int = 0
+    network_rate: float = 0.0
     full_copies: tuple[str, ...] = ()
     settings: Mapping[str, str] = field(default_factory=dict)
 
@@ -90,6 +92,16 @@ class JudgedStep:
         }
 
 
+def describe_speeds(steps: Sequence[JudgedStep]) -> str:
+    """Return the sentence on the speeds by which the times of a plan are estimated; empty if it copies nothing."""
+    copying = [judged for judged in steps if judged.changes and judged.cost.bytes]
+    of_moves = [judged.cost.rate for judged in copying if judged.step.action is Operation.MOVE_DISKS]
+    of_network = [judged.network_rate for judged in copying if judged.network_rate]
+    named = ((of_moves, "for disk moves"), (of_network, "between nodes"))
+    speeds = [f"{max(rates) / 1e6:.0f} MB/s {where}" for rates, where in named if rates]
+    return f"The times assume up to {join_with_and(speeds)}. Slower storage takes longer." if speeds else ""
+
+
 def describe_settings(changes: Iterable[JobChange]) -> dict[str, str]:
     """Return by target the settings of the jobs that are created, and the old and new ones of those that change."""
     texts = {}
@@ -122,6 +134,7 @@ def seconds_until_first_copy(
     state: ClusterState, guest: Guest, jobs: Sequence[ReplicationJob], keys: Collection[str] | None = None
 ) -> float:
     """Return how long a guest usually waits until the first of these jobs has copied these disks."""
-    first = in_order_for_failover(jobs, state.rules_of(guest.sid))[:1]
+    ranks = failover_ranks(jobs, state.rules_of(guest.sid))
+    first = sorted(jobs, key=lambda job: ranks[job.id])[:1]
     copy = cost_of_copies(state, guest, first, keys)
     return copy.seconds - UNTIL_A_RUN_S + USUALLY_UNTIL_A_RUN_S if copy.seconds else 0.0

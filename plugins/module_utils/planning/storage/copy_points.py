@@ -4,28 +4,31 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Sequence
 from typing import TypeVar
-
-from ..placement.cost import cost_of_copy
-from ..placement.rate_limit import RateLimit
 
 Move = TypeVar("Move")
 
 _LONG_S = 60.0
-"""A run starts at a full minute, so a copy before a shorter move would prolong the time without a failover."""
+"""A run starts at a full minute, so it is only worth waiting for if the alternative takes longer."""
+_FAST_RATE = 600e6
+"""Bytes a second of a fast copy. Without better knowledge, a copy is only long if it is so at this rate."""
 
 
-def is_long_move(size: int, limit: RateLimit) -> bool:
-    """Return whether moving so many bytes takes longer than the wait for a run of replication."""
-    return cost_of_copy(size, None, limit).seconds > _LONG_S
+def is_long(size: int, rate: float = math.inf) -> bool:
+    """Return whether copying so many bytes takes longer than the wait for a run of replication.
+
+    :param rate: the bytes a second to which the copy is known to be limited.
+    """
+    return size > _LONG_S * min(rate, _FAST_RATE)
 
 
-def between_copies(moves: Sequence[Move], is_long: Callable[[Move], bool]) -> list[list[Move]]:
+def between_copies(moves: Sequence[Move], starts_group: Callable[[Move], bool]) -> list[list[Move]]:
     """Return the moves in groups, each of which is followed by a copy. Only the first move of a group may be long."""
     groups: list[list[Move]] = []
     for move in moves:
-        if not groups or is_long(move):
+        if not groups or starts_group(move):
             groups.append([])
         groups[-1].append(move)
     return groups
