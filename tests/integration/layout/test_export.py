@@ -5,7 +5,7 @@
 import pytest
 import yaml
 
-from tests.helpers.by_token import succeeds
+from tests.helpers.by_token import sh, succeeds
 from tests.helpers.harness import running_lab
 from tests.helpers.recovery_case import kill
 from tests.helpers.wire import scratch
@@ -38,16 +38,75 @@ def exported(lab):
 
 def test_each_guest_has_a_line_without_what_would_cause_a_step():
     layouts, text = exported(cluster(GUESTS))
-    on_nfs = {"node": "pve2", "storage": "nfs", "replicas": []}
+    on_tank, on_nfs = {"node": "pve1", "storage": {"scsi0": "tank"}}, {"node": "pve2", "storage": {"scsi0": "nfs"}}
     assert layouts == {
-        "web": {"node": "pve1", "storage": "tank", "replicas": ["pve2"], "schedule": "*/5", "rate": 50},
-        "db": {"node": "pve1", "storage": "tank"},
-        "paused": {"node": "pve1", "storage": "tank"},
-        "no": {"node": "pve2", "storage": {"scsi0": "fast", "scsi1": "nfs"}, "replicas": []},
+        "web": on_tank | {"replicas": ["pve1", "pve2"], "schedule": "*/5", "rate": 50},
+        "db": on_tank,
+        "paused": on_tank,
+        "no": {"node": "pve2", "storage": {"scsi0": "fast", "scsi1": "nfs"}},
         **dict.fromkeys((104, 105, 106), on_nfs),
-        "1e3": {"node": "pve3", "storage": "tank", "replicas": []},
+        "1e3": {"node": "pve3", "storage": {"rootfs": "tank"}},
     }
-    assert "With replicas: [pve2], the first run would restrict HA to pve1 and pve2." in text
+    assert "With replicas: [pve1, pve2], the first run would restrict HA to pve1 and pve2." in text
+
+
+def test_the_file_claims_no_later_disk_and_no_later_replica():
+    lab = cluster({100: ON_ZFS, 101: VM | {"node": "pve2"}})
+    layouts, _text = exported(lab)
+    lab.post("/cluster/replication", {"id": "100-0", "target": "pve2", "type": "local"})
+    lab.post("/nodes/pve2/qemu/101/config", {"scsi1": "tank:1"})
+    lab.advance(300)
+    with scratch():
+        assert not succeeds(lab, "guest_layout", layouts=layouts)["changed"]
+
+
+def test_another_node_among_the_replicas_costs_no_copy():
+    lab = cluster({100: ON_ZFS | {"name": "web", "replicate": ["pve2", "pve3"]}})
+    layouts, _text = exported(lab)
+    with scratch():
+        result = succeeds(lab, "guest_layout", layouts={"web": layouts["web"] | {"node": "pve2"}})
+    assert result["guests"]["web"]["replicas"] == ["pve1", "pve3"]
+
+
+def test_a_volume_of_another_vmid_is_no_disk_of_the_guest():
+    lab = cluster(
+        {100: VM | {"node": "pve1", "name": "worker", "config": {"scsi1": "nfs:9999/vm-9999-pvc-1.raw,size=1G"}}}
+    )
+    assert exported(lab)[0]["worker"]["storage"] == {"scsi0": "nfs"}
+    with scratch():
+        result = succeeds(lab, "guest_layout", guest="100", storage="tank", check=True)
+    assert result["disks"] == {"scsi0": "tank", "scsi1": "nfs"}
+
+
+def put_into_maintenance(lab):
+    sh(lab, "pve1", "ha-manager crm-command node-maintenance enable pve1")
+
+
+def prefer_and_lose(lab):
+    lab.post("/cluster/ha/rules", {"rule": "home", "type": "node-affinity", "resources": "vm:100", "nodes": "pve1"})
+    kill(lab)
+
+
+def turn_the_balancer_on(lab):
+    lab.put("/cluster/options", {"crs": "ha=dynamic,ha-auto-rebalance=1"})
+
+
+@pytest.mark.parametrize(
+    ("event", "why"),
+    [(put_into_maintenance, "maintenance mode"), (prefer_and_lose, "prefers"), (turn_the_balancer_on, "balancer")],
+)
+def test_only_a_guest_that_ha_has_parked_gets_no_node(event, why):
+    lab = cluster(
+        {
+            100: VM | {"name": "parked", "node": "pve1", "ha": True},
+            101: VM | {"name": "home", "node": "pve2", "ha": event is not turn_the_balancer_on},
+        }
+    )
+    event(lab)
+    lab.advance(600)
+    layouts, text = exported(lab)
+    assert "node" not in layouts["parked"] and why in text
+    assert layouts["home"]["node"] == "pve2"
 
 
 def test_the_guests_of_a_dead_node_are_left_out():
@@ -67,7 +126,7 @@ def test_the_playbook_only_writes_that_file_and_keeps_an_edited_one(tmp_path):
         assert "  web: {node: pve1" in written and not (tmp_path / "cluster.yml").exists()
         play = [{"hosts": "localhost", "tasks": [{"pve.mobility.guest_layout": {"layouts": "{{ pve_layouts }}"}}]}]
         assert "changed=0" in ok(site.run(site.write("site.yml", play), "-e", "@guests.yml"))
-        file.write_text(edited := written.replace("[pve2]", "[]"))
+        file.write_text(edited := written.replace("[pve1, pve2]", "[]"))
         assert "overwrite=true" in site.run(*words) and file.read_text() == edited
         ok(site.run(*words, "-e", "overwrite=true"))
         assert file.read_text() == written

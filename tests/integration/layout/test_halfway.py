@@ -9,7 +9,7 @@ import pytest
 from tests.helpers.by_token import failing, fails, sh, succeeds, task
 from tests.helpers.client import Lab
 from tests.helpers.inprocess import Killed
-from tests.helpers.recovery_case import bring_back, job_states, kill, running
+from tests.helpers.recovery_case import job_states, kill, running
 from tests.helpers.wire import scratch
 from tests.integration.layout import many
 
@@ -86,7 +86,7 @@ def test_a_failure_names_the_lost_failover():
         assert "HA cannot recover 100" in fails(lab, "guest_layout", **WISH)
 
 
-def test_a_guest_waits_for_its_node_if_that_and_the_controller_die_after_the_move():
+def test_status_names_a_disk_that_has_arrived_after_the_death_of_the_controller():
     lab = cluster({100: VM})
     request = lab.request
 
@@ -99,9 +99,10 @@ def test_a_guest_waits_for_its_node_if_that_and_the_controller_die_after_the_mov
     with mock.patch.object(lab, "request", dying), pytest.raises(Killed):
         task(lab, "guest_layout", **WISH)
     lab.advance(300)
-    assert "keeps 100 vm100 on pve1, so HA cannot" in succeeds(lab, "status_info")["left_behind"][0]["message"]
-    bring_back(kill(lab, seconds=600), seconds=600)
-    assert running(lab) == [(100, "pve1")]
+    assert [found["id"] for found in succeeds(lab, "status_info")["left_behind"]] == ["ha-local-disk"]
+    succeeds(lab, "guest_layout", **WISH)
+    assert not succeeds(lab, "status_info")["left_behind"]
+    assert running(kill(lab, seconds=600)) == [(100, "pve2")]
 
 
 def test_a_task_counts_the_replicas_that_another_has_claimed():

@@ -6,7 +6,7 @@ Guests leave ``SOURCE``. Each of them has ``onboot`` or HA, so a plain reboot br
 """
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 
 from tests.integration.witness import goals
@@ -140,6 +140,23 @@ def laying_out_three(name):
     return Scene(name, layout, run, goal, faults=("dies",), has_threads=True, wished=(wished,))
 
 
+def changing_pools(name):
+    """Return a wish for another pool. Its limit makes both moves long, so the first disk is copied between them."""
+    guest = {"disk": "tank:1G", "disks": {"scsi1": "tank:1G"}, "replicate": [TARGET]}
+    wish = {"node": SOURCE, "storage": "fast", "replicas": [TARGET]}
+    scene = laying_out(name, HA_VM, guest, rule=(SOURCE, TARGET), **wish)
+    layout = scene.cluster | {"storages": STORAGES | {"fast": STORAGES["tank"] | {"pool": "fast"}}}
+    return replace(scene, cluster=layout, run=module("guest_layout", guest=HA_VM, bwlimit="10M", timeout="10m", **wish))
+
+
+def giving_a_failover(name, run):
+    """Return the first replica of an HA-managed VM, with its rule."""
+    layout = cluster(HA_VM, upgrade=None) | {"guests": {HA_VM: GUESTS[HA_VM] | {"disk": "tank:1G"}}}
+    goal = partial(goals.laid_out, {HA_VM: {"node": SOURCE, "storage": "tank", "replicas": [TARGET]}})
+    rules = (f"replicas-{SOURCE}", f"replicas-{SOURCE}-{TARGET}")
+    return Scene(name, layout, run, goal, wished=tuple(Harm("setting", (rule, "rule")) for rule in rules))
+
+
 def draining(kind, drain, *vmids):
     """Return a drain and its return. Only the guest with a device may be shut down."""
     layout, abandon = cluster(*vmids), partial(end_drain, "abandoned")
@@ -168,6 +185,7 @@ WANTED = {
     "pve_placement": [{"name": "away", "guests": [CONTAINER], "nodes": [TARGET]}],
     "zfs_storage_standard": {"tank": {"state": "absent", "move_to": "san"}},
 }
+PAIR = [{"replicas": [SOURCE, TARGET]}]
 SCENES = (
     moving("migrate-live", PLAIN, HA_VM),
     moving("migrate-restart", STAYS, HA_CONTAINER, mode="restart"),
@@ -191,6 +209,11 @@ SCENES = (
     ),
     laying_out("guest_layout-to-shared", CONTAINER, GUESTS[PLAIN], node=TARGET, storage="nas", replicas=[]),
     laying_out_three("guest_layout-three"),
+    changing_pools("guest_layout-pools"),
+    giving_a_failover("replication_policy", module("replication_policy", rules=PAIR, ha="create", timeout="5m")),
+    giving_a_failover(
+        "apply-replica", module("apply", wanted={"replication_rules": PAIR, "replication_ha": "create"}, timeout="5m")
+    ),
     *draining("restart", drain_node, HA_STAYS, CONTAINER),
     *draining("stop", drain_node, PLAIN, DEVICE),
     *draining("maintenance", partial(drain_node, maintenance=True), HA_VM, PREFERS),

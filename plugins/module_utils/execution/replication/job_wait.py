@@ -65,6 +65,7 @@ class JobWait:
     interrupted: dict[str, Interruption] = field(default_factory=dict)
     resources: Resources = field(init=False)
     _read_at: float | None = None
+    _has_news: bool = False
     _notice: WaitNotice = field(init=False)
 
     def __post_init__(self) -> None:
@@ -72,7 +73,7 @@ class JobWait:
 
     @property
     def over(self) -> bool:
-        return not self.waiting
+        return not self.waiting and not self._has_news
 
     def pause(self) -> float:
         return self.every_s
@@ -99,16 +100,21 @@ class JobWait:
         """
         began = self.session.clock.monotonic()
         yield from cluster.ask(self.poll)
-        while self.waiting and (seconds is None or self.session.clock.monotonic() < began + seconds):
+        while not self.over and (seconds is None or self.session.clock.monotonic() < began + seconds):
             yield self.every_s
             yield from cluster.ask(self.poll)
         return self.over
 
     def poll(self) -> None:
         """Read the awaited jobs once, and drop those that are over or interrupted."""
-        count = len(self.waiting)
-        if not count:
-            return
+        if self.waiting:
+            self._look()
+        if self._has_news:
+            # If the cluster does not answer it, the next poll calls it again.
+            self.after_some()
+            self._has_news = False
+
+    def _look(self) -> None:
         if self._read_at is None or self.session.clock.monotonic() >= self._read_at + _NODES_FRESH_S:
             self._read_nodes()
         jobs = self._read_jobs()
@@ -116,13 +122,11 @@ class JobWait:
         unlisted = self.waiting - jobs.keys()
         for job in jobs.values():
             if self.is_over(job):
-                self.waiting.remove(job.id)
+                self._end(job.id)
             elif why := self._why_it_cannot_run(job):
                 self._interrupt(job.id, why)
         if unlisted:
             self._look_for(unlisted)
-        if len(self.waiting) < count:
-            self.after_some()
 
     def describe_interruption(self, id: str) -> str:
         """Return a sentence about a job whose wait was interrupted; empty for another."""
@@ -169,8 +173,12 @@ class JobWait:
                 self._interrupt(id, Interruption.SOURCE_OFFLINE)
 
     def _interrupt(self, id: str, why: Interruption) -> None:
-        self.waiting.remove(id)
         self.interrupted[id] = why
+        self._end(id)
+
+    def _end(self, id: str) -> None:
+        self.waiting.remove(id)
+        self._has_news = True
 
     def _find_copies(self) -> dict[Hashable, Cost]:
         return read_copy_costs(self.session, set(map(guest_of, self.waiting)))
