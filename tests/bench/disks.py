@@ -7,11 +7,11 @@ from __future__ import annotations
 from typing import Any
 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import drain_storage
+from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.move_disk import run
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.request import DiskRequest
 from ansible_collections.pve.mobility.plugins.module_utils.planning.storage.storage_drain import DrainOptions
 from tests.helpers.client import Lab
-from tests.helpers.disk_kill import run
-from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.inprocess import LabSession
 
 DISKS = 300
 NODES = 6
@@ -84,8 +84,7 @@ def emptied(disks: int) -> tuple[float, float]:
     lab.advance(15.0)
     session, began = LabSession(lab), lab.now
     request = drain_storage.StorageDrainRequest("old", DrainOptions(("new",)), PARALLEL, LIMIT)
-    with reading(session):
-        result = drain_storage.run(session, request)
+    result = drain_storage.run(session, request)
     assert result["empty"], result["stays"]
     assert sum(len(row["moves"]) for row in result["done"]) == disks
     return lab.now - began, round(session.sent / disks, 1)

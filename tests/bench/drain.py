@@ -18,7 +18,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.reque
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.plan import ParallelLimits
 from pve_lab.sim.network import Transfer
 from tests.helpers.client import Lab
-from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.inprocess import LabSession
 
 SIZES = {10: 8, 30: 8, 100: 4, 300: 2}
 """How many guests the node has, and how many such clusters are drained: with few guests much is chance."""
@@ -66,7 +66,7 @@ def drained(description: dict[str, Any]) -> tuple[float, float]:
     lab = Lab.from_dict(description)
     lab.advance(30.0)
     session = LabSession(lab)
-    with tempfile.TemporaryDirectory() as folder, reading(session):
+    with tempfile.TemporaryDirectory() as folder:
         request = from_options({"node": NODE, "journal": str(Path(folder) / "drain.jsonl")})
         result = run(session, request)
     assert result["empty"], result["left"]

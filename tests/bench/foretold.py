@@ -13,7 +13,7 @@ from typing import Any
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.drain import run
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.request import from_options
 from tests.helpers.client import Lab
-from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.inprocess import LabSession
 
 NODES = ("pve1", "pve2", "pve3", "pve4")
 LINKS = ("1Gbit", "10Gbit", "25Gbit")
@@ -55,7 +55,7 @@ def drains(description: dict[str, Any]) -> Iterator[tuple[float, float]]:
     lab.advance(30.0)
     session = LabSession(lab)
     for node in NODES[:3]:
-        with tempfile.TemporaryDirectory() as folder, reading(session):
+        with tempfile.TemporaryDirectory() as folder:
             journal = str(Path(folder) / "drain.jsonl")
             request = from_options({"node": node, "journal": journal, "accept": ["node-drained"]})
             foretold = run(session, request, check=True)["summary"]["seconds"]

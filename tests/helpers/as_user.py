@@ -21,7 +21,7 @@ from ansible_collections.pve.mobility.plugins.module_utils import surface
 from ansible_collections.pve.mobility.plugins.module_utils.api.connection import Connection
 from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
 from tests.helpers.client import Lab
-from tests.helpers.inprocess import LabSession, LineHost, reading
+from tests.helpers.inprocess import LabSession, LineHost
 from tests.helpers.lab_host import LabHost
 
 ACCOUNT = "mover@pve"
@@ -84,10 +84,8 @@ def call(lab: Lab, module: str, options: Mapping[str, Any], auth: str = "root-to
         work = partial(work, host=LabHost(lab.cluster, options["node"]))
     with (
         patch_module_args({**given, "_ansible_check_mode": check, "_ansible_module_name": f"pve.mobility.{module}"}),
-        # Where an action plugin was imported before, warnings would go to the display of the controller.
         mock.patch.object(AnsibleModule, "warn", warn),
         mock.patch.object(surface, "Session", connect),
-        reading(session),
         contextlib.redirect_stdout(said),
         contextlib.suppress(SystemExit),
     ):

@@ -24,7 +24,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.work.report import SI
 from ansible_collections.pve.mobility.plugins.plugin_utils.judging import with_replicas
 from pve_lab.control import execute
 from tests.helpers.as_user import MODULES, grant
-from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.inprocess import LabSession
 from tests.helpers.lab_host import LabHost
 from tests.helpers.session import AtOnce
 from tests.helpers.wire import ACCESS
@@ -64,7 +64,6 @@ def task(lab, name, *, features=(), shells=True, privileges=(), check=False, of_
     with (
         mock.patch.object(surface, "Session", lambda _connection: session),
         mock.patch.object(reader, "ThreadPoolExecutor", AtOnce),
-        reading(session),
     ):
         result = surface.run_module_work(
             module.SPEC,
@@ -102,8 +101,8 @@ def audit(lab, *, features=(), shells=True):
     state = deserialize_snapshot(succeeds(lab, "cluster_info", features=features, subset=["all"]))
     facts = {name: _zfs_info(lab, name) for name, node in lab.cluster.nodes.items() if shells and node.up}
     options = {"scope": "cluster", "host_facts": [{"node": node, "zfs": zfs} for node, zfs in facts.items()]}
-    with reading(session := session_of(lab, features, shells)):
-        state = with_replicas(session, state, options)
+    session = session_of(lab, features, shells)
+    state = with_replicas(session, state, options)
     return list(judge_scope(Scope(state, zfs={node: parse_zfs_facts(zfs) for node, zfs in facts.items()})))
 
 

@@ -6,11 +6,6 @@ from __future__ import annotations
 
 from typing import Any
 
-from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import move_disk
-from tests.helpers.inprocess import with_reading
-
-run = with_reading(move_disk.run)
-
 SCENARIO: dict[str, Any] = {
     "name": "kill",
     "nodes": ["pve1"],

@@ -13,7 +13,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.drain
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.request import from_options
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.restore import abandon, bring_back, restore
 from tests.helpers.client import Lab
-from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.inprocess import LabSession
 
 CLUSTER: dict[str, Any] = {
     "name": "drain",
@@ -65,8 +65,7 @@ def drain(lab: Lab, journal: Path, using: LabSession | None = None, **options: A
     how = {key: options.pop(key) for key in ("check", "lease", "report") if key in options}
     used = using or session(lab)
     request = from_options({"node": "pve1", "journal": str(journal), **options})
-    with reading(used):
-        return work(used, request, **how)
+    return work(used, request, **how)
 
 
 def where(lab: Lab) -> dict[int, str]:

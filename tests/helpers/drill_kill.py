@@ -17,7 +17,7 @@ from typing import Any
 from ansible_collections.pve.mobility.plugins.module_utils.execution.failover.drill import DrillRequest, run
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from tests.helpers.client import Lab
-from tests.helpers.inprocess import Killed, LabSession, LineHost, with_reading
+from tests.helpers.inprocess import Killed, LabSession, LineHost
 
 GUESTS = 50
 
@@ -62,7 +62,7 @@ def drill(lab: Lab, step: Callable[[], None] | None = None, check: bool = False,
     note = step or (lambda: None)
     session = LabSession(lab, lambda _number: note(), lambda _number: note())
     request = DrillRequest(**{"guests": {"names": "g*"}, "parallel": 16, **options})
-    return with_reading(run)(session, request, SILENT, LineHost(lab, step=note), check)
+    return run(session, request, SILENT, LineHost(lab, step=note), check)
 
 
 def killed(seed: int, steps: int) -> tuple[set[str], set[str], dict[str, Any]]:

@@ -6,8 +6,7 @@ from __future__ import annotations
 
 import json
 import threading
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import AbstractContextManager, contextmanager
+from collections.abc import Callable, Mapping
 from typing import Any
 from unittest import mock
 
@@ -23,35 +22,11 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
 from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
 from ansible_collections.pve.mobility.plugins.module_utils.common.answer import response_data
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.host import Host
-from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot import reader
 from pve_lab.errors import ApiFault
 from pve_lab.remote_shell import run_line
 from tests.helpers.client import Cut, Fate, Lab
 
 USER, TOKEN = "root@pam", "lab"
-
-
-@contextmanager
-def reading(session: Session) -> Iterator[None]:
-    """Let whatever reads with several threads use this session too: the lab has one time for all of them."""
-
-    def same(_connection: Connection) -> Session:
-        return session
-
-    with mock.patch.object(reader, "Session", same):
-        yield
-
-
-def with_reading(run: Callable[..., Any]) -> Callable[..., Any]:
-    """Return a function whose first argument is a session, and which also reads with that one in its threads."""
-
-    def run_with_reading(session: Session, *given: Any, **named: Any) -> Any:
-        if reader.Session is not Session:  # type: ignore[attr-defined]
-            return run(session, *given, **named)
-        with reading(session):
-            return run(session, *given, **named)
-
-    return run_with_reading
 
 
 class LabClock(Clock):
@@ -73,12 +48,10 @@ class Killed(BaseException):
     """The process of the module is gone; nothing of the project may catch this."""
 
 
-def together(
-    lab: Lab, *runs: Callable[[], Any], apart: float = 0.0, using: AbstractContextManager[None] | None = None
-) -> list[Any]:
+def together(lab: Lab, *runs: Callable[[], Any], apart: float = 0.0) -> list[Any]:
     """Runs at the same time: while one waits, the others work.
 
-    :param apart: seconds between their starts. :param using: leads the sessions of threads that read to the lab.
+    :param apart: seconds between their starts.
     :return: what each returned, or how it failed.
     """
     turn = threading.Condition()
@@ -110,8 +83,7 @@ def together(
     begins = [lab.now + number * apart for number in range(len(runs))]
     threads = [threading.Thread(target=work, args=both) for both in zip(runs, begins, strict=True)]
     wakes = dict(zip(threads, begins, strict=True))
-    # The first of them to end would otherwise take away what the others read with.
-    with mock.patch.object(LabClock, "sleep", sleep), using or reading(LabSession(lab)):
+    with mock.patch.object(LabClock, "sleep", sleep):
         for thread in threads:
             thread.start()
         for thread in threads:
@@ -168,12 +140,14 @@ class LabSession(Session):
         self._before = before
         self._after = after
         self._turn = threading.Lock()
-        self.last = ""
+
+    @property
+    def last(self) -> str:
+        return " ".join(self.requests[-1]) if self.requests else ""
 
     def _send_to_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
         with self._turn:
-            self.sent += 1
-            self.last = f"{method} {path}"
+            self.requests.append((method, path))
             if self._before is not None:
                 self._before(self.sent)
             given = {name: plain(value) for name, value in params.items() if value is not None}

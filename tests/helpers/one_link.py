@@ -15,7 +15,6 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.ev
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.options import Options
 from tests.helpers.by_token import session_of, succeeds
 from tests.helpers.client import Lab
-from tests.helpers.inprocess import reading
 from tests.helpers.wire import scratch
 
 FIRST = 100
@@ -96,6 +95,5 @@ def estimated(lab: Lab, module: str, **options: Any) -> float:
         if module == "drain":
             return succeeds(lab, module, check=True, **options)["summary"]["seconds"]
         session = session_of(lab)
-        with reading(session):
-            state = gather_evidence(session, SnapshotParts(EVERYTHING | {"history"}))
+        state = gather_evidence(session, SnapshotParts(EVERYTHING | {"history"}))
     return check_moves(state, options["guest"], options["target"], options=Options(may_limit=True)).estimate.seconds

@@ -10,7 +10,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.recovery.re
 from ansible_collections.pve.mobility.plugins.module_utils.execution.recovery.run import run
 from pve_lab.guests.replication.jobs import jobs
 from tests.helpers.client import Lab
-from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.inprocess import LabSession
 from tests.helpers.lab_host import LabHost
 
 STORAGES = {
@@ -62,8 +62,7 @@ def bring_back(lab, node="pve1", seconds=200):
 def recover(lab, *, check=False, session=None, host=None, **options):
     session = session or LabSession(lab, node="pve2")
     request = from_options({"node": "pve1", "powered_off": ["pve1"]} | options)
-    with reading(session):
-        return run(session, request, host or LabHost(lab.cluster, "pve2"), check=check)
+    return run(session, request, host or LabHost(lab.cluster, "pve2"), check=check)
 
 
 def running(lab):

@@ -9,7 +9,6 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.execution import status
 from pve_lab.control import execute
 from tests.helpers.by_token import audit, session_of
-from tests.helpers.inprocess import reading
 from tests.integration.advice_census import is_form_of, table
 
 _END = r"(?=\)|`|, |\.(?:\s|$)| on \w| first| there|\n|$)"
@@ -61,8 +60,7 @@ def variables_of(text, playbook):
 def in_status(lab, finding, shells=True):
     """Return the remedies that ``status`` prints for a kind of finding, as one text."""
     session = session_of(lab, ["audit"], shells)
-    with reading(session):
-        rows = status.run(session, session.host_of if shells else None)["left_behind"]
+    rows = status.run(session, session.host_of if shells else None)["left_behind"]
     return "\n".join(row["remedy"] for row in rows if row["id"] == finding)
 
 

@@ -36,19 +36,35 @@ class Clock:
         if seconds > 0:
             time.sleep(seconds / self.speed)
 
+    @property
+    def plain(self) -> Clock:
+        """A clock with the same time that does nothing but wait, so that several threads may use it at once."""
+        return self
 
-class ClockWithChore(Clock):
-    """Does a chore before each sleep, and so whenever a wait is not over yet. The chore may wait too."""
 
-    def __init__(self, clock: Clock, chore: Callable[[], None]) -> None:
+class WrappedClock(Clock):
+    """Has the time of another clock. Subclasses do something else while they sleep."""
+
+    def __init__(self, clock: Clock) -> None:
         super().__init__(clock.speed)
         self.announce = clock.announce
         self._clock = clock
-        self._chore = chore
-        self._is_busy = False
 
     def monotonic(self) -> float:
         return self._clock.monotonic()
+
+    @property
+    def plain(self) -> Clock:
+        return self._clock.plain
+
+
+class ClockWithChore(WrappedClock):
+    """Does a chore before each sleep, and so whenever a wait is not over yet. The chore may wait too."""
+
+    def __init__(self, clock: Clock, chore: Callable[[], None]) -> None:
+        super().__init__(clock)
+        self._chore = chore
+        self._is_busy = False
 
     def sleep(self, seconds: float) -> None:
         if not self._is_busy:

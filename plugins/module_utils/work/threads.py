@@ -8,13 +8,12 @@ the same moment: nothing needs a lock, and only the caller lets time pass.
 
 from __future__ import annotations
 
-import copy
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextvars import copy_context
 from queue import SimpleQueue
 
-from ..api.clock import Clock
+from ..api.clock import Clock, WrappedClock
 from ..api.session import Session
 from .steps import Steps
 
@@ -23,19 +22,14 @@ class _Dropped(BaseException):
     """The caller has ended, as by Ctrl-C. Like that interruption, this must not be taken for a failure of the work."""
 
 
-class _YieldingClock(Clock):
+class _YieldingClock(WrappedClock):
     """Hands its sleeps to the caller of the steps, and goes on when that says so."""
 
     def __init__(self, clock: Clock) -> None:
-        super().__init__(clock.speed)
-        self.announce = clock.announce
+        super().__init__(clock)
         self.is_dropped = False
         self.sleeps: SimpleQueue[float | None] = SimpleQueue()
         self.wakes: SimpleQueue[None] = SimpleQueue()
-        self._clock = clock
-
-    def monotonic(self) -> float:
-        return self._clock.monotonic()
 
     def sleep(self, seconds: float) -> None:
         until = self.monotonic() + seconds
@@ -49,9 +43,8 @@ class _YieldingClock(Clock):
 
 def as_steps(session: Session, work: Callable[[Session], object]) -> Steps:
     """Run a function, yield each of its sleeps, and return its value. Closing the steps ends it at its sleep."""
-    # A function may replace the clock of its session. The connections and what was written stay shared.
-    own, clock = copy.copy(session), _YieldingClock(session.clock)
-    own.clock, own.sent = clock, 0
+    clock = _YieldingClock(session.clock)
+    own = session.copy(clock=clock)
     with ThreadPoolExecutor(1, thread_name_prefix="turn") as pool:
         future = pool.submit(copy_context().run, work, own)
         future.add_done_callback(lambda _future: clock.sleeps.put(None))
@@ -62,5 +55,4 @@ def as_steps(session: Session, work: Callable[[Session], object]) -> Steps:
         finally:
             clock.is_dropped = True
             clock.wakes.put(None)
-    session.sent += own.sent
     return future.result()

@@ -109,7 +109,7 @@ class ApiHosts:
         for host in session.connection.hosts:
             if host == session.host or not self._may_ask_again(host, nine):
                 continue
-            other = session.to(replace(session.connection, hosts=(host,)))
+            other = session.copy(replace(session.connection, hosts=(host,)))
             with ignoring(NodeUnreachable):
                 if self.runs_pve9(other) == nine:
                     return other

@@ -18,7 +18,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.req
 from tests.helpers import drain_case, drain_kill
 from tests.helpers.client import Lab
 from tests.helpers.drain_case import MOVED, drain, where
-from tests.helpers.inprocess import LabSession, reading, together, with_reading
+from tests.helpers.inprocess import LabSession, together
 from tests.integration.node.maintenance import run_on
 from tests.integration.node.readiness import ready
 from tests.integration.replication import replicas
@@ -73,8 +73,7 @@ def test_a_drain_waits_for_the_only_api_host(tmp_path: Path) -> None:
 
 def migrate(lab: Lab, session: LabSession) -> None:
     request = MoveRequest("101", ("pve3",), timeout=3600)
-    with reading(session):
-        assert migrate_one(session, request)["moved"]
+    assert migrate_one(session, request)["moved"]
 
 
 @pytest.mark.many_cases
@@ -111,14 +110,13 @@ def emptied(lab: Lab, session: LabSession, _folder: Path) -> None:
 
 def disks(lab: Lab, session: LabSession, _folder: Path) -> None:
     """Of a container, which is stopped for it."""
-    result = with_reading(move_disk.run)(session, DiskRequest("200", "ceph", allow_stop=True))
+    result = move_disk.run(session, DiskRequest("200", "ceph", allow_stop=True))
     assert result["changed"] and result["restarted"]
 
 
 def migrated(vmid: int) -> Work:
     def work(lab: Lab, session: LabSession, _folder: Path) -> None:
-        with reading(session):
-            assert migrate_one(session, MoveRequest(str(vmid), ("pve3",)))["node"] == "pve3"
+        assert migrate_one(session, MoveRequest(str(vmid), ("pve3",)))["node"] == "pve3"
 
     return work
 

@@ -14,7 +14,7 @@ import re
 import sys
 import threading
 from collections import defaultdict
-from contextlib import nullcontext, suppress
+from contextlib import suppress
 from functools import partial
 from itertools import count
 from unittest import mock
@@ -93,7 +93,7 @@ class Controllers:
             self.bad["wrongly_empty"].append(f"{vmid} runs on {node} at {self.lab.now:.0f} s.")
 
     def both(self, first, second):
-        ends = together(self.lab, first, second, apart=self.dice.choice((0, 1, 5, 20, 45)), using=nullcontext())
+        ends = together(self.lab, first, second, apart=self.dice.choice((0, 1, 5, 20, 45)))
         assert all(isinstance(end, dict) for end in ends), ends
         return ends
 

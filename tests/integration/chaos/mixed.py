@@ -27,7 +27,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.status impo
 from ansible_collections.pve.mobility.plugins.module_utils.inputs.placement import parse_placement, with_known_guests
 from tests.helpers import recovery_case
 from tests.helpers.drift_case import EVERYTHING, run
-from tests.helpers.inprocess import Killed, LabClock, LabSession, reading
+from tests.helpers.inprocess import Killed, LabClock, LabSession
 from tests.helpers.lab_host import LabHost
 from tests.helpers.offsite_site import Site
 from tests.helpers.upgrade_job import Job
@@ -139,7 +139,7 @@ class Run:
 
     def status(self):
         session = LabSession(self.lab, node="pve4")
-        with scratch(), connected(self.lab), reading(session):
+        with scratch(), connected(self.lab):
             result = read_status(
                 session, lambda _session, node: LabHost(self.lab.cluster, node), parse_placement(self.placement)
             )

@@ -8,7 +8,6 @@ import copy
 import re
 import threading
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import nullcontext
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -249,7 +248,7 @@ class Run:
                 self.lab.advance(self.case.seed % 4 * 10.0)
 
     def two(self, *runs: Callable[[], Any]) -> None:
-        for end in together(self.lab, *runs, apart=self.case.rival or 0.0, using=nullcontext()):
+        for end in together(self.lab, *runs, apart=self.case.rival or 0.0):
             if isinstance(end, BaseException):
                 raise end
 

@@ -10,13 +10,12 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.co
     SnapshotParts,
     collect_snapshot,
 )
-from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.inprocess import LabSession
 
 
 def snapshot(lab):
     session = LabSession(lab)
-    with reading(session):
-        return collect_snapshot(session, SnapshotParts())
+    return collect_snapshot(session, SnapshotParts())
 
 
 def audit(lab, finding):

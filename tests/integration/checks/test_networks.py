@@ -18,7 +18,6 @@ from tests.helpers import by_token, drift_case, recovery_case
 from tests.helpers.by_token import fails, session_of, sh, succeeds, task
 from tests.helpers.client import Lab
 from tests.helpers.harness import inventory_of, play, running_lab
-from tests.helpers.inprocess import reading
 from tests.helpers.session import snapshot
 
 NETWORK = "10.9.0.0/24"
@@ -152,9 +151,9 @@ def test_a_guest_of_a_dead_node_is_recovered_to_a_bridge_of_a_sourced_file():
 
 
 def test_imports_and_drills_see_a_bridge_of_a_sourced_file():
-    with reading(session := session_of(on_bridge(SOURCED), shells=False)):
-        assert bridges_of(session, "pve2", ["vmbr0"]) == {"vmbr0"}
-        assert bridges_of(session, "pve2", ["vmbr1", "vmbr7"]) == {"vmbr0", "vmbr1"}
+    session = session_of(on_bridge(SOURCED), shells=False)
+    assert bridges_of(session, "pve2", ["vmbr0"]) == {"vmbr0"}
+    assert bridges_of(session, "pve2", ["vmbr1", "vmbr7"]) == {"vmbr0", "vmbr1"}
 
 
 # ---------------------------------------------------------------- neither shell nor report

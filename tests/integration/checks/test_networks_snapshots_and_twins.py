@@ -9,7 +9,7 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import drain_storage
 from tests.helpers.by_token import fails, succeeds, task
 from tests.helpers.client import Lab
-from tests.helpers.inprocess import Killed, LabSession, reading
+from tests.helpers.inprocess import Killed, LabSession
 from tests.helpers.upgrade_job import Job
 from tests.helpers.wire import connected, scratch
 
@@ -228,8 +228,7 @@ def test_the_next_drain_storage_starts_a_vm_that_a_killed_one_has_left_off():
             raise Killed
 
     def drain(session):
-        with reading(session):
-            return drain_storage.run(session, request)
+        return drain_storage.run(session, request)
 
     with pytest.raises(Killed):
         drain(LabSession(lab, after=kill_after_the_copy))

@@ -19,7 +19,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.drain import
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.options import Options, storage_map
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Pinned, Policy
 from tests.helpers.client import Lab
-from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.inprocess import LabSession
 from tests.helpers.one_move import check_move
 
 pytestmark = pytest.mark.main_path
@@ -65,17 +65,15 @@ def migrate(lab: Lab, target_storage: Any = None, check: bool = True, **more: An
     """The result; of a refusal its findings."""
     session = LabSession(lab)
     request = MoveRequest("100", ("pve2",), storage_map=storage_map(target_storage), timeout=0.0, **more)
-    with reading(session):
-        try:
-            return migrate_one(session, request, check=check)
-        except Blocked as refusal:
-            return refusal.details | {"refused": True}
+    try:
+        return migrate_one(session, request, check=check)
+    except Blocked as refusal:
+        return refusal.details | {"refused": True}
 
 
 def preflight(lab: Lab, target_storage: Any = None) -> set[tuple[str, str]]:
     session = LabSession(lab)
-    with reading(session):
-        state = collect_snapshot(session, SnapshotParts())
+    state = collect_snapshot(session, SnapshotParts())
     verdict = check_move(state, 100, "pve2", options=Options(storage_map=storage_map(target_storage)))
     return {(item.id, item.severity.value) for item in verdict.findings}
 
@@ -102,8 +100,8 @@ def test_a_misspelt_source_is_not_ignored() -> None:
     for judge in (preflight, migrate):
         with pytest.raises(Invalid, match=words):
             judge(lab, {"tankk": "fast"})
-    with reading(session := LabSession(lab)):
-        state = collect_snapshot(session, SnapshotParts())
+    session = LabSession(lab)
+    state = collect_snapshot(session, SnapshotParts())
     with pytest.raises(Invalid, match=words):
         plan_drain(state, "pve1", Policy(Options(storage_map={"tankk": "fast"}), pinned=Pinned.STOP))
     # Otherwise its guests would stay, and be shut down.
@@ -140,7 +138,6 @@ def test_a_move_reads_of_other_nodes_and_guests_only_what_it_needs() -> None:
 
     session._send_to_any_host = ask  # type: ignore[method-assign]
     request = MoveRequest("100", ("pve2",), timeout=0.0)
-    with reading(session):
-        migrate_one(session, request, check=True)
+    migrate_one(session, request, check=True)
     assert not [path for path in asked if path.startswith("/nodes/pve3")]
     assert len(asked) < 45, "with the earlier migrations, which check mode reads for its estimate"

@@ -13,7 +13,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.op
 from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_cluster
 from tests.helpers.as_user import call, grant
 from tests.helpers.by_token import task
-from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.inprocess import LabSession
 from tests.helpers.recovery_case import alive, running
 from tests.helpers.upgrade_job import Job
 from tests.helpers.wire import connected
@@ -113,8 +113,8 @@ def test_a_token_that_may_not_note_offsite_copies_gets_a_warning():
 
 
 def audited(lab):
-    with reading(session := LabSession(lab)):
-        findings = check_cluster(collect_snapshot(session, SnapshotParts(EVERYTHING | {"history"})), Options()).findings
+    session = LabSession(lab)
+    findings = check_cluster(collect_snapshot(session, SnapshotParts(EVERYTHING | {"history"})), Options()).findings
     return [item.guest for item in findings if item.id == "offsite-lost"]
 
 

@@ -23,7 +23,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.datacenter 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.datacenter import network_info
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import zfs_standard, zfs_storage
 from tests.helpers.client import Lab
-from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.inprocess import LabSession
 from tests.integration.replication.replicas import control
 
 CLUSTER: dict[str, Any] = {
@@ -65,8 +65,8 @@ def datacenter(**wanted: Any) -> Change:
 
 
 def audit(lab: Lab, who: str = "root", **standard: Any) -> dict[str, Any]:
-    with reading(session := LabSession(lab, auth=AUTH[who])):
-        return zfs_standard.run(session, zfs_standard.parse_standards(standard))
+    session = LabSession(lab, auth=AUTH[who])
+    return zfs_standard.run(session, zfs_standard.parse_standards(standard))
 
 
 def refused(
@@ -75,7 +75,8 @@ def refused(
     before = lab.get("/storage", node=node), lab.get("/cluster/options", node=node)
     said = []
     for check in (True, False):
-        with reading(session := LabSession(lab, auth=AUTH[who], node=node)), pytest.raises(kind, match=words) as caught:
+        session = LabSession(lab, auth=AUTH[who], node=node)
+        with pytest.raises(kind, match=words) as caught:
             change(session, check)
         said.append(caught.value.message)
     assert said[0] == said[1]
@@ -99,8 +100,8 @@ def break_path(lab: Lab, path: str) -> None:
 def test_a_node_that_is_off_may_have_disks_there(lab: Lab) -> None:
     power_off(lab, "pve3")
     refused(lab, storage(nodes=["pve1", "pve2"]), Blocked, r"disks on tank \(it is offline\) \(storage-unproven\)")
-    with reading(session := LabSession(lab)):
-        done = storage(nodes=["pve1", "pve2"], accept=["storage-unproven"])(session, False)
+    session = LabSession(lab)
+    done = storage(nodes=["pve1", "pve2"], accept=["storage-unproven"])(session, False)
     assert done["updated"] == ["nodes"]
 
 
@@ -114,14 +115,14 @@ def test_a_node_without_the_dataset_has_nothing_to_lose() -> None:
     tank = {**CLUSTER["storages"]["tank"], "per_node": {"pve3": {"missing": True}}}
     lab = Lab.from_dict({**CLUSTER, "storages": {**CLUSTER["storages"], "tank": tank}})
     lab.advance(15.0)
-    with reading(session := LabSession(lab)):
-        assert storage(nodes=["pve1", "pve2"])(session, False)["changed"]
+    session = LabSession(lab)
+    assert storage(nodes=["pve1", "pve2"])(session, False)["changed"]
 
 
 def test_containers_are_below_the_mount_point(lab: Lab) -> None:
     refused(lab, storage(mountpoint="/elsewhere"), Blocked, "200 dns on pve2 runs and has tank:subvol-200-disk-0")
-    with reading(session := LabSession(lab)):
-        assert not storage(mountpoint="/tank/vm")(session, False)["changed"]
+    session = LabSession(lab)
+    assert not storage(mountpoint="/tank/vm")(session, False)["changed"]
 
 
 # ---------------------------------------------------------------- nobody may, nobody can
@@ -156,8 +157,8 @@ def test_a_node_that_is_off_may_be_a_newer_one(release: str, change: Callable[..
     wanted: dict[str, Any] = {"sparse": True} if change is storage else {"max_workers": 9}
     words = f"The release of new is unknown, and the API host lab runs {release}"
     refused(lab, change(**wanted), Blocked, words, node="old")
-    with reading(session := LabSession(lab, node="old")):
-        assert change(**wanted, accept=["release-unproven"])(session, False)["changed"]
+    session = LabSession(lab, node="old")
+    assert change(**wanted, accept=["release-unproven"])(session, False)["changed"]
 
 
 # ---------------------------------------------------------------- the audit
@@ -184,8 +185,8 @@ def test_a_network_in_use_only_warns_of_a_node_that_is_off() -> None:
     lab = Lab.from_dict(CLUSTER | {"datacenter": {"migration": {"network": "10.0.0.0/24"}}})
     power_off(lab, "pve3")
     for network, severity in (("10.0.0.0/24", "warn"), ("10.0.0.0/25", "block")):
-        with reading(session := LabSession(lab)):
-            findings = network_info.run(session, [network], recent=0)["findings"]
+        session = LabSession(lab)
+        findings = network_info.run(session, [network], recent=0)["findings"]
         assert [row["severity"] for row in findings if row["id"] == "network-unproven"] == [severity]
 
 
@@ -195,5 +196,5 @@ def test_the_advice_on_8_4_can_be_followed() -> None:
     change = datacenter(migration={"type": "secure", "network": "10.0.0.0/24"})
     refused(lab, change, Unsupported, "Upgrade the cluster to 9.0 first, or make the change in the web interface")
     lab.put("/cluster/options", {"migration": "secure,network=10.0.0.0/24"})
-    with reading(session := LabSession(lab)):
-        assert not change(session, False)["changed"]
+    session = LabSession(lab)
+    assert not change(session, False)["changed"]

@@ -11,7 +11,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.reque
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import Report
 from pve_lab.guests.migrate.qemu import check_ssh
 from tests.helpers.client import Lab
-from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.inprocess import LabSession
 
 
 class Estimates(Report):
@@ -42,12 +42,11 @@ def lab(monkeypatch):
 
 def drain(lab, node, tmp_path, report):
     session = LabSession(lab)
-    with reading(session):
-        return run(
-            session,
-            from_options({"node": node, "to": ["pve3"], "parallel_target": 4, "journal": str(tmp_path / node)}),
-            report,
-        )
+    return run(
+        session,
+        from_options({"node": node, "to": ["pve3"], "parallel_target": 4, "journal": str(tmp_path / node)}),
+        report,
+    )
 
 
 @pytest.mark.many_cases

@@ -17,7 +17,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.work.report import SI
 from ansible_collections.pve.mobility.plugins.modules import migrate
 from tests.helpers.client import Lab
 from tests.helpers.clusters import cluster
-from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.inprocess import LabSession
 from tools.area import CHECKOUT, TREE
 
 ACTION = 2
@@ -40,10 +40,7 @@ def test_the_path_of_one_migrate_is_the_one_on_the_page() -> None:
     session = LabSession(lab)
     given = {"guest": "102", "target": "pve2", "api_host": "lab", "api_user": "root@pam", "api_password": "secret"}
     options = ArgumentSpecValidator(migrate.SPEC).validate(given).validated_parameters
-    with (
-        reading(session),
-        mock.patch.object(surface, "Session", lambda _connection: session),
-    ):
+    with mock.patch.object(surface, "Session", lambda _connection: session):
         sys.setprofile(note)
         try:
             result = surface.run_module_work(migrate.SPEC, migrate.work, options, check=False, report=SILENT)

@@ -15,7 +15,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.replication
 from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.read import read_guests
 from tests.helpers.by_token import token_for
 from tests.helpers.client import Lab
-from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.inprocess import LabSession
 from tests.integration.replication.replicas import control
 
 ZFS = {"storage": "tank", "size": "4G", "used": "1G"}
@@ -71,8 +71,7 @@ def start(**more: Any) -> Lab:
 
 def look(lab: Lab, session: LabSession | None = None, **options: Any) -> dict[str, Any]:
     session = session or LabSession(lab)
-    with reading(session):
-        return failover_info.run(session, failover_info.from_options(options))
+    return failover_info.run(session, failover_info.from_options(options))
 
 
 def rows(result: dict[str, Any]) -> dict[int, dict[str, Any]]:
@@ -153,8 +152,8 @@ def test_a_copy_on_a_node_that_is_off_does_not_help() -> None:
 
 def test_when_the_node_is_dead_already_others_are_witnesses(tmp_path: Path) -> None:
     lab = start(ha={"settled": True}, guests={**CLUSTER["guests"], 100: {**CLUSTER["guests"][100], "ha": False}})
-    with reading(session := LabSession(lab)):
-        before = replication_info.run(session, replication_info.from_options({}))
+    session = LabSession(lab)
+    before = replication_info.run(session, replication_info.from_options({}))
     control(lab, "POST", "/lab/node", node="pve1", action="power-off")
     lab.advance(60.0)
     away = LabSession(lab, node="pve2")
@@ -236,8 +235,8 @@ def move_disk(lab: Lab, guest: int, key: str, storage: str) -> None:
 
 def copies_of(lab: Lab, guest: int) -> dict[str, Any]:
     wanted = replication_info.from_options({"guests": {"vmids": [guest]}})
-    with reading(session := LabSession(lab)):
-        job: dict[str, Any] = replication_info.run(session, wanted)["jobs"][0]
+    session = LabSession(lab)
+    job: dict[str, Any] = replication_info.run(session, wanted)["jobs"][0]
     return job
 
 

@@ -18,7 +18,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.imports.req
 from ansible_collections.pve.mobility.plugins.module_utils.execution.imports.wave import import_wave
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from tests.helpers.client import Lab
-from tests.helpers.inprocess import Killed, LabSession, reading
+from tests.helpers.inprocess import Killed, LabSession
 
 CLUSTER = yaml.safe_load((Path(pve_lab.__file__).parent / "clusters" / "vmware.yml").read_text(encoding="utf-8"))
 DEFAULTS = {name: row.get("default") for name, row in ONE_IMPORT.items()}
@@ -37,15 +37,14 @@ def wave(
     """Import VMs with the same options. :param step: called before and after each request."""
     shared = {**DEFAULTS, "storage": "tank", "networks": "vmbr0", "boot_timeout": 300.0, **options}
     session = LabSession(lab, step, step)
-    with reading(session):
-        return import_wave(
-            session,
-            [from_options({**shared, "source": source.split(" + ")}) for source in sources],
-            SILENT,
-            parallel=2,
-            rate=1e8,
-            check=check,
-        )
+    return import_wave(
+        session,
+        [from_options({**shared, "source": source.split(" + ")}) for source in sources],
+        SILENT,
+        parallel=2,
+        rate=1e8,
+        check=check,
+    )
 
 
 def results(lab: Lab, *sources: str, **options: Any) -> dict[str, tuple[str, str | None]]:

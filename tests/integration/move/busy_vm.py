@@ -11,7 +11,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.move.reques
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import Report
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.progress import line
 from tests.helpers.client import Lab
-from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.inprocess import LabSession
 
 BUSY = {"memory": "4G", "memory_used": "2G", "dirty_rate": "100G", "working_set": "500M"}
 
@@ -26,5 +26,4 @@ class Lines(Report):
 
 def migrate(lab: Lab, report: Report | None = None, **options: Any) -> dict[str, Any]:
     session = LabSession(lab)
-    with reading(session):
-        return migrate_one(session, MoveRequest("100", ("pve2",), **options), report or Report())
+    return migrate_one(session, MoveRequest("100", ("pve2",), **options), report or Report())

@@ -10,7 +10,7 @@ from typing import Any
 from ansible_collections.pve.mobility.plugins.module_utils.execution.executor.batch import migrate_one
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import MoveRequest
 from tests.helpers.client import Lab
-from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.inprocess import LabSession
 
 SLOW = {"datacenter": {"bwlimit": {"migration": 400}}}
 
@@ -30,8 +30,7 @@ def start(*, master: str = "pve3", **more: Any) -> Lab:
 
 def migrate(lab: Lab, target: str, before: Callable[[int], None] | None = None) -> dict[str, Any]:
     session = LabSession(lab, before, node="pve3")
-    with reading(session):
-        return migrate_one(session, MoveRequest("130", (target,)))
+    return migrate_one(session, MoveRequest("130", (target,)))
 
 
 def power_cut(lab: Lab, moment: Callable[[], bool], back_after: float | None = None) -> Callable[[int], None]:

@@ -18,7 +18,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.move.reques
 from tests.helpers import client
 from tests.helpers.clusters import VARIABLES, cluster
 from tests.helpers.harness import INTEGRATION, Lab, Outcome, play, running_lab
-from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.inprocess import LabSession
 
 
 def run(name: str, lab: Lab, environment: dict[str, str] | None = None, **variables: Any) -> Outcome:
@@ -143,14 +143,12 @@ class Stuck(LabSession):
 def test_one_request_without_an_answer_does_not_lose_a_move(vmid: str) -> None:
     lab = client.Lab.from_dict(cluster())
     session = Stuck(lab)
-    with reading(session):
-        result = migrate_one(session, MoveRequest(vmid, ("pve3",)))
+    result = migrate_one(session, MoveRequest(vmid, ("pve3",)))
     assert (result["changed"], result["node"]) == (True, "pve3")
 
 
 def test_a_move_under_ha_that_is_over_between_two_looks_has_worked() -> None:
     lab = client.Lab.from_dict(cluster())
     session = Slow(lab)
-    with reading(session):
-        result = migrate_one(session, MoveRequest("110", ("pve3",)))
+    result = migrate_one(session, MoveRequest("110", ("pve3",)))
     assert (result["changed"], result["node"]) == (True, "pve3")

@@ -16,17 +16,15 @@ from ansible_collections.pve.mobility.plugins.module_utils.work.report import SI
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.progress import line
 from tests.helpers.client import Lab
 from tests.helpers.drain_case import moves, session, start, where
-from tests.helpers.inprocess import reading
 
 GUESTS = ["web", "102", "app1", "dns"]
 
 
 def migrate(lab: Lab, guests: list[str], check: bool = False, **options: Any) -> dict[str, Any]:
     used = session(lab)
-    with reading(used):
-        return migrate_all(
-            used, MoveRequest("", ("pve2",), **options), SILENT, guests, Policy(limits=ParallelLimits(2, 2, 2)), check
-        )
+    return migrate_all(
+        used, MoveRequest("", ("pve2",), **options), SILENT, guests, Policy(limits=ParallelLimits(2, 2, 2)), check
+    )
 
 
 def test_all_move_two_at_a_time() -> None:
@@ -89,11 +87,9 @@ class Shown(Report):
 def test_whoever_follows_moves_sees_how_each_ended() -> None:
     lab, report = start(faults=[{"task": "qmigrate", "vmid": 102, "effect": {"fail": "no luck"}}]), Shown()
     used = session(lab)
-    with reading(used):
-        moving = [
-            migrate_one(used, MoveRequest(guest, ("pve2",)), SILENT, check=False, wait=False)
-            for guest in ("102", "104")
-        ]
+    moving = [
+        migrate_one(used, MoveRequest(guest, ("pve2",)), SILENT, check=False, wait=False) for guest in ("102", "104")
+    ]
     attach(used, [row["follow"] for row in moving], [], report, wait=True)
     failed, done = sorted(report.last)
     assert failed.startswith("  102 mail  pve1 → pve2  failed: ") and "no luck" in failed
@@ -112,8 +108,5 @@ def test_guests_on_their_way_take_memory_on_the_target() -> None:
     lab.advance(30.0)
     for check in (True, False):
         used = session(lab)
-        with reading(used):
-            result = migrate_all(
-                used, MoveRequest("", ("pve2", "pve3")), SILENT, ["100", "101", "102"], Policy(), check
-            )
+        result = migrate_all(used, MoveRequest("", ("pve2", "pve3")), SILENT, ["100", "101", "102"], Policy(), check)
         assert [row["target"] for row in result["guests"]] == ["pve2", "pve3", "pve2"]

@@ -2,8 +2,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """A migration is admitted in one way, whether its guest is named, selected, or one of several."""
 
-from contextlib import nullcontext
-
 import pytest
 
 from tests.helpers.by_token import task
@@ -44,7 +42,7 @@ def in_three_forks(lab, **options):
         return run_task("migrate", {**ACCESS, "api_host": ["pve1"], "target": "pve3", **options})
 
     with connected(lab):
-        return together(lab, fork, fork, fork, using=nullcontext())
+        return together(lab, fork, fork, fork)
 
 
 def after(lab, seconds, deed):

@@ -4,7 +4,6 @@
 
 import random
 from collections import Counter
-from contextlib import nullcontext
 from functools import partial
 
 import pytest
@@ -43,7 +42,7 @@ def play(lab, tasks, forks):
         return results
 
     with scratch(), connected(lab):
-        assert together(lab, *[fork] * forks, using=nullcontext()) == [results] * forks
+        assert together(lab, *[fork] * forks) == [results] * forks
     assert not [result["exception"] for result in results if "exception" in result]
     return results
 

@@ -18,7 +18,7 @@ from pve_lab.control import Control
 from pve_lab.sim.engine import Sim
 from tests.helpers import drain_case
 from tests.helpers.client import Lab
-from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.inprocess import LabSession
 
 LEFT = ["local:120/vm-120-disk-0.qcow2 on pve3"]
 SHARED = {"scsi0": "nfs:4G"}
@@ -56,8 +56,7 @@ def die(lab: Lab, action: str, node: str = "pve3", after: float = 10.0) -> None:
 def move(lab: Lab, wait: bool = True) -> dict[str, Any]:
     session = LabSession(lab)
     request = MoveRequest("120", ("pve3",), timeout=3600)
-    with reading(session):
-        return migrate_one(session, request, wait=wait)
+    return migrate_one(session, request, wait=wait)
 
 
 def failure(lab: Lab) -> TaskFailed:

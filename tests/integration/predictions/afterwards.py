@@ -27,7 +27,6 @@ from tests.helpers import by_token
 from tests.helpers.by_token import failing, session_of, sh, task
 from tests.helpers.client import Lab
 from tests.helpers.failover import survivals, survives
-from tests.helpers.inprocess import reading
 from tests.helpers.lab_host import LabHost
 from tests.helpers.wire import scratch
 from tests.integration.predictions.draw import GUEST
@@ -103,8 +102,8 @@ def has_lost_failover(call):
 
 
 def audit(lab):
-    with reading(session := session_of(lab)):
-        return check_cluster(collect_snapshot(session, SnapshotParts())).findings
+    session = session_of(lab)
+    return check_cluster(collect_snapshot(session, SnapshotParts())).findings
 
 
 def troubles(lab):

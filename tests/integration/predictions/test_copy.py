@@ -33,7 +33,7 @@ from ansible_collections.pve.mobility.plugins.plugin_utils import preflight_resu
 from pve_lab.cluster_file import load
 from pve_lab.snapshot import ClusterFileError, document
 from tests.helpers.client import Lab
-from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.inprocess import LabSession
 from tests.helpers.session import snapshot
 from tests.integration.predictions.check_mode import check_mode
 from tests.integration.predictions.draw import draw
@@ -111,16 +111,15 @@ def answers(lab: Lab, folder: Path) -> dict[str, Any]:
     """What ``preflight``, ``upgrade_plan`` and ``drain`` in check mode say about a cluster."""
     node = next(node.name for node in lab.cluster.nodes.values() if node.powered and node.linked)
     session = LabSession(lab, node=node)
-    with reading(session):
-        state = collect_snapshot(session, SnapshotParts(frozenset(PARTS)))
-        found: dict[str, Any] = {
-            "cluster": preflight_result.result(state, check_cluster(state), {}),
-            "upgrade": plan_upgrade(state).as_dict(),
-        }
-        for name in lab.cluster.nodes:
-            request = DrainRequest(name, Policy(), journal=folder / "none")
-            found[f"preflight {name}"] = preflight_result.result(state, check_drain(state, name), {})
-            found[f"drain {name}"] = check_mode(session, lab, request)
+    state = collect_snapshot(session, SnapshotParts(frozenset(PARTS)))
+    found: dict[str, Any] = {
+        "cluster": preflight_result.result(state, check_cluster(state), {}),
+        "upgrade": plan_upgrade(state).as_dict(),
+    }
+    for name in lab.cluster.nodes:
+        request = DrainRequest(name, Policy(), journal=folder / "none")
+        found[f"preflight {name}"] = preflight_result.result(state, check_drain(state, name), {})
+        found[f"drain {name}"] = check_mode(session, lab, request)
     return found
 
 

@@ -22,7 +22,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.po
 from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_drain
 from ansible_collections.pve.mobility.plugins.plugin_utils import preflight_result
 from tests.helpers.client import Lab
-from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.inprocess import LabSession
 from tests.integration.predictions.check_mode import check_mode
 from tests.integration.predictions.draw import draw
 from tests.integration.predictions.run import BEFORE, BEFORE_WITH_HA
@@ -42,9 +42,8 @@ def test_preflight_shows_what_drain_would_do(first: int, tmp_path: Path) -> None
         options = Options(with_local_disks=case.with_local_disks, storage_map=case.storage_map)
         session = LabSession(lab, node=node)
         source = case.cluster["guests"][case.guest]["node"]
-        with reading(session):
-            verdict = check_drain(collect_snapshot(session, SnapshotParts()), source, options=options)
-            begins, result = check_mode(session, lab, DrainRequest(source, Policy(options), journal=tmp_path / "none"))
+        verdict = check_drain(collect_snapshot(session, SnapshotParts()), source, options=options)
+        begins, result = check_mode(session, lab, DrainRequest(source, Policy(options), journal=tmp_path / "none"))
         moves = {move["guest"]: move["target"] for move in result["plan"]["moves"]}
         assert verdict.ok is begins, case.text()
         assert {item.guest.vmid: item.target for item in verdict.proposals if item.target} == moves, case.text()
@@ -57,11 +56,10 @@ def test_drain_carries_out_the_plan_that_preflight_returned(tmp_path: Path) -> N
     lab = Lab.from_file(CHECKOUT / "lab" / "pve_lab" / "clusters" / "five-nodes.yml")
     lab.advance(BEFORE_WITH_HA)
     session = LabSession(lab)
-    with reading(session):
-        state = collect_snapshot(session, SnapshotParts())
-        shown = preflight_result.result(state, check_drain(state, "pve1"), {})
-        options = {"node": "pve1", "plan": shown["plan"], "journal": tmp_path / "journal"}
-        done = drain(session, from_options(options))
+    state = collect_snapshot(session, SnapshotParts())
+    shown = preflight_result.result(state, check_drain(state, "pve1"), {})
+    options = {"node": "pve1", "plan": shown["plan"], "journal": tmp_path / "journal"}
+    done = drain(session, from_options(options))
     assert done["empty"]
     assert {row["vmid"]: row["target"] for row in done["moves"]} == {
         row["guest"]: row["target"] for row in shown["moves"]

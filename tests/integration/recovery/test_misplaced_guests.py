@@ -15,7 +15,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.loans.lende
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.privileges import FEATURES, needs_of
 from pve_lab.guests.replication.jobs import jobs
 from tests.helpers.as_user import grant
-from tests.helpers.inprocess import Killed, LabSession, reading
+from tests.helpers.inprocess import Killed, LabSession
 from tests.helpers.lab_host import LabHost
 from tests.helpers.recovery_case import (
     DISK,
@@ -62,8 +62,7 @@ def with_token(lab, feature):
 
 def told(lab, shell=False):
     session = with_token(lab, "audit")
-    with reading(session):
-        return status.run(session, (lambda _session, node: LabHost(lab.cluster, node)) if shell else None)
+    return status.run(session, (lambda _session, node: LabHost(lab.cluster, node)) if shell else None)
 
 
 def named(findings):

@@ -14,7 +14,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.replication
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot import reader
 from pve_lab.control import Control
 from tests.helpers.client import Lab
-from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.inprocess import LabSession
 
 NODES = ["pve1", "pve2", "pve3", "pve4"]
 STORAGES: dict[str, Any] = {
@@ -52,10 +52,7 @@ def declare(lab: Lab, guest: Any = 100, session: LabSession | None = None, **opt
     request = from_options({"guest": str(guest), "enabled": True, "timeout": 3600, **options})
     session = session or LabSession(lab)
     # One request at a time: sessions of tests look at the lab in between.
-    with (
-        reading(session),
-        mock.patch.object(reader, "ThreadPoolExecutor", lambda *_given, **_named: ThreadPoolExecutor(1)),
-    ):
+    with mock.patch.object(reader, "ThreadPoolExecutor", lambda *_given, **_named: ThreadPoolExecutor(1)):
         return run(session, request, **how)
 
 

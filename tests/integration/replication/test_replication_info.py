@@ -17,7 +17,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.replication.
     retry_delay,
 )
 from tests.helpers.client import Lab
-from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.inprocess import LabSession
 from tests.integration.replication.replicas import control
 
 DISK = {"storage": "tank", "size": "4G", "used": "1G", "write_rate": "100K"}
@@ -64,8 +64,7 @@ def start(**more: Any) -> Lab:
 
 def look(lab: Lab, session: LabSession | None = None, **options: Any) -> dict[str, Any]:
     session = session or LabSession(lab)
-    with reading(session):
-        return run(session, from_options(options))
+    return run(session, from_options(options))
 
 
 def by_guest(result: dict[str, Any]) -> dict[int, dict[str, Any]]:

@@ -22,7 +22,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
 from ansible_collections.pve.mobility.plugins.module_utils.execution.replication.policy import run
 from ansible_collections.pve.mobility.plugins.module_utils.execution.replication.policy_request import from_options
 from tests.helpers.client import Lab
-from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.inprocess import LabSession
 from tests.integration.replication.replicas import control
 
 NODES = ["pve1", "pve2", "pve3", "pve4"]
@@ -80,8 +80,7 @@ def start(count: int = 24, **more: Any) -> Lab:
 
 def enforce(lab: Lab, *rules: dict[str, Any], check: bool = False, ha: str = "propose") -> dict[str, Any]:
     session = LabSession(lab)
-    with reading(session):
-        result = run(session, from_options({"rules": list(rules or (DB, REST)), "ha": ha}), check)
+    result = run(session, from_options({"rules": list(rules or (DB, REST)), "ha": ha}), check)
     assert result["requests"] == session.sent
     return result
 
@@ -253,8 +252,7 @@ def test_somebody_else_makes_jobs_at_the_same_time() -> None:
             return super()._send_to_any_host(method, path, params)
 
     session = Rival(lab)
-    with reading(session):
-        result = run(session, from_options({"rules": [DB]}))
+    result = run(session, from_options({"rules": [DB]}))
     assert result["failed_jobs"] == []
     assert made[0] in result["updated"], "the rival's job got the settings of the policy"
     assert not enforce(lab, DB)["changed"]
@@ -274,7 +272,7 @@ def test_a_guest_moves_or_goes_before_its_jobs_are_written(gone: bool, left: set
             return super()._send_to_any_host(method, path, params)
 
     session = Rival(lab)
-    with reading(session), pytest.raises(Blocked, match="no such guest") if gone else nullcontext():
+    with pytest.raises(Blocked, match="no such guest") if gone else nullcontext():
         run(session, from_options({"rules": [{**DB, "guests": {"vmids": [100]}}]}))
     assert set(jobs(lab)) == left
 
@@ -290,7 +288,7 @@ def test_a_job_that_fails_is_listed_once_although_others_are_tried_again() -> No
             return super()._send_to_any_host(method, path, params)
 
     session = Rival(lab)
-    with reading(session), pytest.raises(MobilityError) as caught:
+    with pytest.raises(MobilityError) as caught:
         run(session, from_options({"rules": [DB]}))
     failed = sorted((row["job"], row["kind"]) for row in caught.value.details["failed_jobs"])
     assert failed == [("100-0", "conflict"), ("104-0", "invalid")]
@@ -306,7 +304,7 @@ def test_one_job_that_cannot_be_written_does_not_stop_the_others() -> None:
             return super()._send_to_any_host(method, path, params)
 
     session = Broken(lab)
-    with reading(session), pytest.raises(MobilityError, match="1 replication job could not") as caught:
+    with pytest.raises(MobilityError, match="1 replication job could not") as caught:
         run(session, from_options({"rules": [DB]}))
     assert [row["job"] for row in caught.value.details["failed_jobs"]] == ["104-0"]
     assert len(caught.value.details["created"]) == 11
@@ -383,7 +381,7 @@ def test_a_policy_that_makes_no_sense_is_refused_before_anything_is_written(case
     lab = start(4)
     session = LabSession(lab)
     for check in (True, False):
-        with reading(session), pytest.raises(kind, match=words):
+        with pytest.raises(kind, match=words):
             run(session, from_options({"rules": rules}), check)
     assert jobs(lab) == {}
 
@@ -482,7 +480,7 @@ def test_the_right_to_make_rules_is_asked_for_before_jobs_are_written() -> None:
                 acl=[{"path": "/", "who": "weak@pve", "role": "Weak"}])  # fmt: skip
     session = LabSession(lab, auth="ticket:weak@pve")
     for check in (True, False):
-        with reading(session), pytest.raises(PermissionDenied, match=r"Sys\.Console on /"):
+        with pytest.raises(PermissionDenied, match=r"Sys\.Console on /"):
             run(session, from_options({"rules": [DB], "ha": "create"}), check)
     assert jobs(lab) == {}
 
@@ -491,6 +489,6 @@ def test_the_error_names_the_privilege() -> None:
     lab = start(4, users={"weak@pve": {"password": "x"}}, roles={"Weak": ["VM.Audit", "Datastore.Audit", "Sys.Audit"]},
                 acl=[{"path": "/", "who": "weak@pve", "role": "Weak"}])  # fmt: skip
     session = LabSession(lab, auth="ticket:weak@pve")
-    with reading(session), pytest.raises(PermissionDenied, match=r"VM.Replicate on /vms/100"):
+    with pytest.raises(PermissionDenied, match=r"VM.Replicate on /vms/100"):
         run(session, from_options({"rules": [DB]}))
     assert jobs(lab) == {}

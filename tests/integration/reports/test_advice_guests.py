@@ -13,7 +13,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.verdicts.final_
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.plan import drain_lines
 from tests.helpers.by_token import fails, sh, succeeds
 from tests.helpers.client import Lab
-from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.inprocess import LabSession
 from tests.helpers.wire import scratch
 from tests.integration.advice import (
     in_audit,
@@ -88,7 +88,7 @@ def failure_of_a_run(lab, mishap):
         lab.advance(15)
         return {"changed": True}
 
-    with reading(session), pytest.raises(TaskFailed) as failure:
+    with pytest.raises(TaskFailed) as failure:
         run_with_closing_look(session, GuestStart(read_resources(session).guest(100), ran=True), work)
     return failure.value.message
 

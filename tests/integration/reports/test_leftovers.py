@@ -20,7 +20,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.records.record 
 from ansible_collections.pve.mobility.plugins.module_utils.model.zfs.zfs_facts import parse_zfs_facts
 from ansible_collections.pve.mobility.plugins.module_utils.work.record import Records
 from tests.helpers.by_token import session_of
-from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.inprocess import LabSession
 from tests.helpers.lab_host import LabHost
 from tests.helpers.recovery_case import DISK, alive, bring_back, datasets, dead, kill, recover, running, vm
 from tests.integration.node_shell import type_on
@@ -28,8 +28,7 @@ from tests.integration.node_shell import type_on
 
 def told(lab, shell=True):
     session = LabSession(lab, node="pve2")
-    with reading(session):
-        return status.run(session, (lambda _session, node: LabHost(lab.cluster, node)) if shell else None)
+    return status.run(session, (lambda _session, node: LabHost(lab.cluster, node)) if shell else None)
 
 
 def left(lab, kind):
@@ -41,9 +40,8 @@ def left(lab, kind):
         node: parse_zfs_facts({"datasets": [{"name": f"tank/{name}"} for name in datasets(lab, node)]})
         for node in online
     }
-    with reading(session):
-        parts = frozenset({"nodes", "guests", "guest_configs", "storages", "tasks", "ha"})
-        audit = check_left_behind(Scope(collect_snapshot(session, SnapshotParts(parts)), zfs=zfs))
+    parts = frozenset({"nodes", "guests", "guest_configs", "storages", "tasks", "ha"})
+    audit = check_left_behind(Scope(collect_snapshot(session, SnapshotParts(parts)), zfs=zfs))
     result = told(lab)
     assert result["left_behind"] == [finding.as_dict() for finding in audit]
     assert all(row["message"] in str(result["lines"]) for row in result["left_behind"])

@@ -15,7 +15,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.storage.stor
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import Report, Row
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal import progress
 from tests.helpers.client import Lab
-from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.inprocess import LabSession
 
 CLUSTER: dict[str, Any] = {
     "name": "drain",
@@ -79,5 +79,4 @@ def drain(
     outer = {key: more.pop(key) for key in ("parallel", "start_for", "timeout", "bwlimit") if key in more}
     request = StorageDrainRequest(storage, DrainOptions(**{"allow_stop": True, "targets": ("ceph",), **more}), **outer)
     session = session or LabSession(lab)
-    with reading(session):
-        return run(session, request, report or Printed(), check=check)
+    return run(session, request, report or Printed(), check=check)

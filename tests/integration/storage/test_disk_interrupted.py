@@ -17,10 +17,11 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
 )
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.attach import attach
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import move_disk
+from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.move_disk import run
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.request import DiskRequest
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from tests.helpers.client import Lab
-from tests.helpers.disk_kill import SCENARIO, run
+from tests.helpers.disk_kill import SCENARIO
 from tests.helpers.inprocess import Killed, LabSession, together
 
 

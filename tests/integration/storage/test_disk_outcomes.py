@@ -17,7 +17,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.mov
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.request import DiskRequest
 from ansible_collections.pve.mobility.plugins.module_utils.planning.storage.storage_drain import DrainOptions
 from tests.helpers.client import Lab
-from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.inprocess import LabSession
 
 pytestmark = pytest.mark.main_path
 
@@ -41,8 +41,8 @@ def start(guests: dict[int, Any], **more: Any) -> Lab:
 
 def move(lab: Lab, *disks: str, storage: str = "ceph", guest: int = 100, **more: Any) -> dict[str, Any]:
     keys = () if disks == ("all",) else disks
-    with reading(session := LabSession(lab)):
-        return run(session, DiskRequest(str(guest), storage, keys, **{"timeout": 0.0, **more}))
+    session = LabSession(lab)
+    return run(session, DiskRequest(str(guest), storage, keys, **{"timeout": 0.0, **more}))
 
 
 def refused(lab: Lab, *disks: str, **more: Any) -> str:
@@ -226,8 +226,7 @@ def test_replication_is_left_for_shared_storage_with_a_warning() -> None:
 def drain(lab: Lab, storage: str, check: bool = False, **options: Any) -> dict[str, Any]:
     session = LabSession(lab)
     request = drain_storage.StorageDrainRequest(storage, DrainOptions(**options))
-    with reading(session):
-        return drain_storage.run(session, request, check=check)
+    return drain_storage.run(session, request, check=check)
 
 
 def test_a_template_waits_until_the_last_of_its_clones_is_gone() -> None:

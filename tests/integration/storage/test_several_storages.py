@@ -12,7 +12,6 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.storage imp
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.prepare import decide_disks
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.request import DiskRequest
 from tests.helpers.by_token import session_of
-from tests.helpers.inprocess import reading
 from tests.helpers.wire import scratch
 from tests.integration.storage.replicated_case import CONTAINER, VM, assert_job_works, config, kill, start
 
@@ -27,8 +26,8 @@ def _controller():
 
 def move(lab, storages, **options):
     requests = [DiskRequest("100", name, (key,), delete=True, allow_stop=True) for key, name in storages.items()]
-    with reading(session := session_of(lab)):
-        return move_disk.run_together(session, requests, **options)
+    session = session_of(lab)
+    return move_disk.run_together(session, requests, **options)
 
 
 def storages_of(lab, keys):
@@ -74,9 +73,9 @@ def test_disks_that_swap_their_pools_do_not_meet_an_old_replica():
 
 
 def test_a_later_request_of_a_rehearsal_leaves_out_the_restart():
-    with reading(session := session_of(start(CONTAINER))):
-        request = partial(DiskRequest, "100", "fast", allow_stop=True)
-        alone, shared = (decide_disks(session, request(shares_shutdown=shares)).work.cost for shares in (False, True))
+    session = session_of(start(CONTAINER))
+    request = partial(DiskRequest, "100", "fast", allow_stop=True)
+    alone, shared = (decide_disks(session, request(shares_shutdown=shares)).work.cost for shares in (False, True))
     assert alone.downtime_s - shared.downtime_s == pytest.approx(30)
 
 

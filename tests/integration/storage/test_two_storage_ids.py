@@ -12,12 +12,12 @@ import yaml
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked, Invalid
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import drain_storage
+from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.move_disk import run
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.request import DiskRequest
 from ansible_collections.pve.mobility.plugins.module_utils.planning.storage.storage_drain import DrainOptions
 from tests.helpers.as_user import call
 from tests.helpers.client import Lab
-from tests.helpers.disk_kill import run
-from tests.helpers.inprocess import Killed, LabSession, reading
+from tests.helpers.inprocess import Killed, LabSession
 from tools.area import CHECKOUT
 
 DRIFTED = yaml.safe_load((CHECKOUT / "docs" / "labs" / "drifted.yml").read_text(encoding="utf-8"))
@@ -135,8 +135,7 @@ def test_killed_at_any_request_the_next_run_ends_it(guest: int) -> None:
 def drain(lab: Lab, *targets: str, check: bool = False, allow_stop: bool = True) -> dict[str, Any]:
     request = drain_storage.StorageDrainRequest("tank-pve1", DrainOptions(targets, allow_stop=allow_stop))
     session = LabSession(lab)
-    with reading(session):
-        return drain_storage.run(session, request, check=check)
+    return drain_storage.run(session, request, check=check)
 
 
 def test_an_id_is_emptied_into_the_other_one_without_copying() -> None:

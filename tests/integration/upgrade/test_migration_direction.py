@@ -27,7 +27,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.poli
 from pve_lab.pve.upgrade import install
 from tests.helpers.client import Lab
 from tests.helpers.drain_case import MOVED, drain, start, where
-from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.inprocess import LabSession
 from tools.area import CHECKOUT
 
 OLD, NEW = "9.2.11", "9.3.1"
@@ -64,8 +64,7 @@ def cluster(seed: int, versions: tuple[str, ...] = (OLD,)) -> Lab:
 
 def plan(lab: Lab, policy: UpgradePolicy) -> Plan:
     session = LabSession(lab)
-    with reading(session):
-        return plan_upgrade(collect_snapshot(session, SnapshotParts(EVERYTHING)), policy)
+    return plan_upgrade(collect_snapshot(session, SnapshotParts(EVERYTHING)), policy)
 
 
 def carry_out(lab: Lab, plan: Plan, step: Step, folder: Path) -> None:

@@ -6,7 +6,6 @@ from __future__ import annotations
 
 import itertools
 import re
-from contextlib import nullcontext
 from functools import partial
 
 import pytest
@@ -312,7 +311,7 @@ def test_a_backup_is_waited_for(start):
     assert "accept_checks=backups" in job(lab, backup_timeout="1m").run().error
     assert job(lab, start_until="5m").succeed().result["remaining"] == ["pve1", "pve2"]
 
-    done, rival = together(lab, job(lab).succeed, Job(lab).run, apart=900, using=nullcontext())
+    done, rival = together(lab, job(lab).succeed, Job(lab).run, apart=900)
     assert "is at work" in rival.error, "the lease is renewed while the first job waits"
     assert (done.report["shut_down"], done.report["restarted"]) == (["120 gpu"], ["200 dns"])
     assert_finished(lab, before)

@@ -18,6 +18,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
     PermissionDenied,
     error_from_answer,
 )
+from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
 from ansible_collections.pve.mobility.plugins.module_utils.execution.rights import Rights
 from ansible_collections.pve.mobility.plugins.module_utils.execution.selector import Selector
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot import reader
@@ -58,21 +59,11 @@ def node(name: str, status: str = "online") -> dict[str, Any]:
 
 
 @pytest.fixture
-def read(monkeypatch: pytest.MonkeyPatch) -> Callable[..., Any]:
+def read() -> Callable[..., Any]:
     """Collect from a world; sessions of all threads ask the same one."""
 
     def run(world: World, *parts: str, **more: Any) -> Any:
-        class Fake:
-            host_of = host_for_estimates = None
-
-            typed_names = new_rows = volume_users = ()
-            reused = None
-
-            def __init__(self, connection: Connection) -> None:
-                self.connection = connection
-                self.host = "pve1:8006"
-                self.sent = 0
-
+        class Fake(Session):
             def get(self, path: str, params: dict[str, Any] | None = None, fresh: float = 0.0) -> Any:
                 with world.lock:
                     before = world.asked[path]
@@ -86,7 +77,6 @@ def read(monkeypatch: pytest.MonkeyPatch) -> Callable[..., Any]:
                     return [{"key": key, "value": value} for key, value in answer.items()]
                 return answer
 
-        monkeypatch.setattr(reader, "Session", Fake)
         session: Any = Fake(Connection(("pve1:8006", "pve2:8006"), "a@pve", timeout=30.0))
         return collect_snapshot(session, SnapshotParts(frozenset(parts) or EVERYTHING, **more))
 

@@ -69,7 +69,6 @@ def api(monkeypatch, tmp_path):
     """Its answers are also those of all readers."""
     session = CannedSession()
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
-    monkeypatch.setattr(reader_module, "Session", lambda _connection: session)
     monkeypatch.setattr(reader_module, "ThreadPoolExecutor", AtOnce)
     return session
 

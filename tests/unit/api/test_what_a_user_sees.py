@@ -40,7 +40,6 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.records.record 
 from ansible_collections.pve.mobility.plugins.module_utils.model.zfs.zfs_facts import parse_zfs_facts
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.options import Options, thresholds
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.plan import Plan
-from tests.helpers.inprocess import reading
 from tests.unit.checks.made import CT, NODES, STORAGES, VM, stopped
 from tests.unit.move.canned import RIGHTS, Canned, InTurn, raised, refusal, rights
 
@@ -252,14 +251,12 @@ def test_guests_of_other_nodes_count_for_a_pool_that_is_marked_as_shared(shared,
         answers | {"/storage": [{"storage": "tank", "type": "zfspool", "pool": "tank", "shared": shared}]},
         guests=[VM, other],
     )
-    with reading(session):
-        assert judge_source(session, VM, "tank:vm-104-disk-0").needed == needed
+    assert judge_source(session, VM, "tank:vm-104-disk-0").needed == needed
 
 
 def test_a_guest_that_cannot_be_read_has_no_unused_disks_to_remove():
     session = Canned()
-    with reading(session):
-        assert judge_unused_disks(session, VM, ["tank:vm-104-disk-0"]) == {}
+    assert judge_unused_disks(session, VM, ["tank:vm-104-disk-0"]) == {}
 
 
 @pytest.mark.parametrize(("name", "fits"), [("prod", True), ("other", False)])
@@ -271,12 +268,11 @@ def test_an_old_plan_is_for_the_cluster_of_its_name(name, fits):
 def test_of_many_guests_only_the_renamed_ones_are_read_to_recognize_them():
     guests = [replace(VM, vmid=vmid) for vmid in range(1, FEW_GUESTS + 2)]
     session, known = Canned(guests=guests), Identity(type="qemu", name=VM.name)
-    with reading(session):
-        read_occupants(
-            session,
-            read_resources(session),
-            [(1, replace(known, name="old")), *((guest.vmid, known) for guest in guests[1:])],
-        )
+    read_occupants(
+        session,
+        read_resources(session),
+        [(1, replace(known, name="old")), *((guest.vmid, known) for guest in guests[1:])],
+    )
     assert [path for path in session.asked if path.endswith("config")] == ["/nodes/pve1/qemu/1/config"]
 
 

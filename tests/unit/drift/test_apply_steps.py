@@ -32,7 +32,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.drift.storag
 from ansible_collections.pve.mobility.plugins.module_utils.work.record import Records
 from tests.helpers.client import Lab
 from tests.helpers.drift_case import run as run_module
-from tests.helpers.inprocess import LabSession, reading
+from tests.helpers.inprocess import LabSession
 from tests.unit.api.canned import CannedSession, Said, outcome
 from tests.unit.placement.small import vm, wish, world
 
@@ -206,8 +206,7 @@ PAIR = {101: {"node": "pve1", "name": "a", "disk": "tank:1G"}, 102: {"node": "pv
 
 def compared(call, variables, answers=()):
     session = CannedSession(answers, lab_with(PAIR))
-    with reading(session):
-        return outcome(call, session, read_wanted(variables))
+    return outcome(call, session, read_wanted(variables))
 
 
 @pytest.mark.parametrize("variables, area", [(HA_RULE, "placement"), (REPLICATED, "replicas")])

@@ -21,7 +21,6 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.records.guest_c
 from ansible_collections.pve.mobility.plugins.module_utils.model.records.record import WorkRecord
 from ansible_collections.pve.mobility.plugins.module_utils.model.records.recovery import with_holder
 from ansible_collections.pve.mobility.plugins.module_utils.model.verdicts.final_state import GuestStart
-from tests.helpers.inprocess import reading
 from tests.unit.checks.made import NOW, VM, job
 from tests.unit.move.canned import Canned, rights, task
 
@@ -45,8 +44,7 @@ NEITHER = "The drain of pve1 neither starts nor migrates"
 def test_a_debt_ends_with_its_guest_but_not_while_that_may_be_hidden(part, config, tasks, note):
     guests = [replace(VM, name=config["name"], node="pve2")] if config else []
     session = Canned({"/nodes/pve2/qemu/104/config": config} | rights("Sys.Audit"), guests=guests, tasks=tasks)
-    with reading(session):
-        (found,) = debts.review_all(session, [WorkRecord("drain", "pve1", **{part: (DEBT,)})])
+    (found,) = debts.review_all(session, [WorkRecord("drain", "pve1", **{part: (DEBT,)})])
     assert ([debt.vmid for debt in getattr(found.record, part)], found.notes) == (
         ([], [f"{NEITHER} {note}."]) if note else ([104], [])
     )
@@ -68,8 +66,7 @@ def test_records_without_guests_need_no_reading():
 )
 def test_occupants_are_only_read_if_wanted_and_on_nodes_that_are_online(known, also, offline, asked):
     session = Canned({f"{VM.path}/config": CONFIG}, offline=offline)
-    with reading(session):
-        identity.read_occupants(session, read_resources(session), known, also=also)
+    identity.read_occupants(session, read_resources(session), known, also=also)
     assert {path for path in session.asked if "pve1" in path} == asked
 
 

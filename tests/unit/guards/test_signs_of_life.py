@@ -47,7 +47,6 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.records.record 
 from ansible_collections.pve.mobility.plugins.module_utils.model.records.recovery import with_holder
 from ansible_collections.pve.mobility.plugins.module_utils.model.verdicts.final_state import GuestStart
 from ansible_collections.pve.mobility.plugins.module_utils.work.record import Records
-from tests.helpers.inprocess import reading
 from tests.unit.checks.made import CT, NOW, VM, job, stopped
 from tests.unit.move.canned import Canned, InTurn, raised, refusal, rights, task
 
@@ -425,10 +424,9 @@ def test_a_guest_with_a_new_address_is_the_same_if_no_node_has_made_one_since(ma
     session = Canned(
         {f"{VM.path}/config": now, "/cluster/tasks": []} | rights("Sys.Audit"), tasks=tasks, offline=offline
     )
-    with reading(session):
-        found = read_occupants(
-            session,
-            read_resources(session),
-            [(104, replace(parse_guest_config(104, "qemu", "pve1", before).identity, seen=NOW))],
-        )
+    found = read_occupants(
+        session,
+        read_resources(session),
+        [(104, replace(parse_guest_config(104, "qemu", "pve1", before).identity, seen=NOW))],
+    )
     assert found == Occupants({104: parse_guest_config(104, "qemu", "pve1", now).identity}, deleted, frozenset(kept))

@@ -26,7 +26,6 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.records.recover
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.options import Options
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Policy
 from ansible_collections.pve.mobility.plugins.module_utils.work.owner import NotOwner
-from tests.helpers.inprocess import reading
 from tests.unit.checks.made import CT, VM, cluster, job, managed, stopped
 from tests.unit.move.canned import MANAGER, Canned, InTurn, Said, manager, raised, refusal, rights
 
@@ -121,8 +120,7 @@ def test_ha_rules_must_be_readable_if_a_guest_under_ha_is_to_migrate(node, kind)
 def test_several_guests_are_read_for_checks_or_isos_and_a_template_with_its_neighbours(guest, options, read):
     guests = guest, OTHER, replace(OTHER, vmid=106), replace(OTHER, vmid=107, node="pve3")
     session = answering(*guests, answers={f"{item.path}/config": {} for item in guests})
-    with reading(session):
-        migrate_all(session, replace(ASK, **options), Said(), ["104", "105"], Policy(), True)
+    migrate_all(session, replace(ASK, **options), Said(), ["104", "105"], Policy(), True)
     assert [item.vmid for item in guests if f"{item.path}/pending" in session.asked] == read
 
 

@@ -22,29 +22,20 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
     Unsupported,
     error_from_answer,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.api.writes import Writes
+from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move import request as requests
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.prepare import MoveDecision, decide_move
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import MoveRequest
-from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot import reader
 
 UPID = "UPID:pve1:00000BB1:0003C646:6B03ABA2:qmigrate:100:root@pam:"
 
 
-class Answers:
+class Answers(Session):
     """A session that knows its answers; counts what it is asked, and refuses to write."""
 
-    typed_names = new_rows = ()
-    host_of = host_for_estimates = volume_users = reused = newest = None
-    host = "pve1:8006"
-
     def __init__(self, answers: dict[str, Any]) -> None:
-        self.connection = Connection(("pve1:8006",), "root@pam")
+        super().__init__(Connection(("pve1:8006",), "root@pam"), Clock(1e6))
         self.answers = answers
-        Answers.newest = self
-        self.clock = Clock(1e6)
-        self.sent = 0
-        self.written = Writes()
         self.asked: list[str] = []
 
     def get(self, path: str, params: dict[str, Any] | None = None, fresh: float = 0.0) -> Any:
@@ -53,12 +44,6 @@ class Answers:
         if isinstance(answer, MobilityError):
             raise answer
         return answer
-
-
-@pytest.fixture(autouse=True)
-def _one_session(monkeypatch: pytest.MonkeyPatch) -> None:
-    """What is read by several threads is asked of the same session."""
-    monkeypatch.setattr(reader, "Session", lambda _connection: Answers.newest)
 
 
 def guest(vmid: int = 100, node: str = "pve1", **more: Any) -> dict[str, Any]:

@@ -21,7 +21,6 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.op
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Policy
 from ansible_collections.pve.mobility.plugins.module_utils.work.claims import Claim, Claims
 from ansible_collections.pve.mobility.plugins.module_utils.work.record import Records
-from tests.helpers.inprocess import reading
 from tests.unit.checks.made import CT, NOW, VM, cluster, job, stopped
 from tests.unit.move.canned import NODES, Canned, InTurn, Said, raised, refusal, rights, task
 
@@ -237,8 +236,7 @@ def test_a_refusal_names_only_the_nearest_of_many_targets():
     rows = [{"type": "node", "node": name, "status": "offline"} for name in names]
     session = migrating(VM)
     session.answers["/cluster/resources"] = [*session.get("/cluster/resources"), *rows]
-    with reading(session):
-        said = refusal(migrate_one, session, MoveRequest("104", tuple(names)), check=True)
+    said = refusal(migrate_one, session, MoveRequest("104", tuple(names)), check=True)
     assert said.startswith(
         f"104 billing-db cannot migrate from pve1 to {' nor to '.join(names[:MOST_TARGETS])} (and 2 more)"
     )

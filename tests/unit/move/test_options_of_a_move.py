@@ -26,7 +26,6 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.resourc
 from ansible_collections.pve.mobility.plugins.module_utils.model.ha.manager import Service
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.cost import Cost
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Policy
-from tests.helpers.inprocess import reading
 from tests.unit.checks.made import CT, GIB, NODES, NOW, VM, cluster, job, stopped
 from tests.unit.move.canned import MANAGER, Canned, handle, manager, raised, refusal, rights, task
 
@@ -197,16 +196,14 @@ def test_other_guests_are_only_read_if_they_may_be_clones_or_hold_a_device(guest
         f"{VM.path}/migrate": {"running": guest.running, **before}
     }
     session = Canned(answers | rights("VM.Audit", "Sys.Audit"), guests=guests)
-    with reading(session):
-        raised(decide_move, session, replace(ASK, **options))
+    raised(decide_move, session, replace(ASK, **options))
     assert [item.vmid for item in guests if f"{item.path}/pending" in session.asked] == read
 
 
 def decided(guest=VM, answers=None, others=(), tasks=(), **options):
     usual = {f"{guest.path}/migrate": {"running": guest.running}} | rights("VM.Audit", "Sys.Audit")
     session = Canned(usual | (answers or {}), guests=[guest, *others], tasks=tasks)
-    with reading(session):
-        return decide_move(session, MoveRequest(str(guest.vmid), ("pve2",), **{"preflight": "skip"} | options))
+    return decide_move(session, MoveRequest(str(guest.vmid), ("pve2",), **{"preflight": "skip"} | options))
 
 
 MANAGED = replace(VM, hastate="started")
@@ -314,8 +311,7 @@ def test_guests_on_a_target_are_read_if_memory_may_be_short_and_history_for_esti
     guests = [VM, replace(VM, vmid=105, node="pve2", hastate=hastate), replace(stopped(VM), vmid=106, node="pve2")]
     session = Canned({f"{guest.path}/config": {} for guest in guests} | rights("VM.Audit", "Sys.Audit"), guests=guests)
     seen = Resources(tuple(guests), tuple(replace(node, maxmem=memory * GIB) for node in NODES))
-    with reading(session):
-        state = snapshot_for_moves(session, seen, [104], ["pve2"], timed=timed)
+    state = snapshot_for_moves(session, seen, [104], ["pve2"], timed=timed)
     assert ([config.vmid for config in state.guest_configs], "history" in state.parts, len(state.guests)) == (
         read,
         history,
@@ -329,12 +325,10 @@ def test_the_vms_on_a_target_are_read_if_one_of_the_guests_needs_a_mapped_device
     guests = [VM, replace(VM, vmid=105, node="pve2"), replace(VM, vmid=107)]
     answers = {f"{guest.path}/config": {} for guest in guests} | {f"{VM.path}/config": lines}
     session = Canned(answers | rights("VM.Audit", "Sys.Audit"), guests=guests)
-    with reading(session):
-        state = snapshot_for_moves(session, Resources(tuple(guests), NODES), [104, 107], ["pve2"], timed=False)
+    state = snapshot_for_moves(session, Resources(tuple(guests), NODES), [104, 107], ["pve2"], timed=False)
     assert sorted(config.vmid for config in state.guest_configs) == read
 
 
 def test_a_snapshot_for_a_guest_that_is_gone_has_no_source_to_time():
     session = Canned(rights("VM.Audit", "Sys.Audit"), guests=[])
-    with reading(session):
-        assert snapshot_for_moves(session, Resources((), NODES), [104], ["pve2"], timed=True).guests == ()
+    assert snapshot_for_moves(session, Resources((), NODES), [104], ["pve2"], timed=True).guests == ()

@@ -19,7 +19,6 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.move.thin_s
     settle_thin_space,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.model.storage.storages import Storage
-from tests.helpers.inprocess import reading
 from tests.unit.checks.made import DISKS, GIB, VM, cluster, status
 from tests.unit.move.canned import RIGHTS, Canned, InTurn, Said, handle, rights
 
@@ -99,8 +98,7 @@ def test_the_cost_is_what_the_active_pools_of_both_nodes_hold_more(pools, cost):
 
 def test_guests_that_an_earlier_run_has_moved_are_read_for_their_trim():
     session = Canned()
-    with reading(session):
-        settle_thin_space(session, cluster(), {104: "pve2", 105: "pve2"}, MoveRequest("", (), trim=True), report=Said())
+    settle_thin_space(session, cluster(), {104: "pve2", 105: "pve2"}, MoveRequest("", (), trim=True), report=Said())
     assert f"{VM.path}/config" in session.asked
 
 

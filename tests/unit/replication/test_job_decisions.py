@@ -38,7 +38,6 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.replication.
     Settings,
     plan_guest_jobs,
 )
-from tests.helpers.inprocess import reading
 from tests.unit.checks.made import NODES, VM, job
 from tests.unit.guards import FAILS, OK
 from tests.unit.move.canned import RIGHTS, Canned, Said, Shell, raised, refusal, rights, task
@@ -152,8 +151,7 @@ def test_a_guest_on_its_target_is_not_copied_back_by_a_job_that_is_being_removed
 
 
 def decided(session, **options):
-    with reading(session):
-        return decide.decide_jobs(session, ReplicationRequest("104", **options))
+    return decide.decide_jobs(session, ReplicationRequest("104", **options))
 
 
 @pytest.mark.parametrize(
@@ -200,8 +198,7 @@ def test_only_an_error_about_the_schedule_calls_it_invalid():
 
 def test_the_replicas_of_no_guest_are_none():
     session = cluster(row(), answers={f"{VM.path}/config": {}})
-    with reading(session):
-        assert read.read_replicas(session, []).guest_configs == ()
+    assert read.read_replicas(session, []).guest_configs == ()
 
 
 @pytest.mark.parametrize(("guests", "left"), [([VM], ["104-2"]), ([replace(VM, node="pve2")], []), ([], [])])
@@ -213,8 +210,7 @@ def test_volumes_on_the_target_of_a_removed_job_are_only_left_if_the_guest_is_el
         answers[f"/nodes/{node}/storage/tank/content"] = [{"volid": "tank:vm-104-disk-0", "vmid": 104}]
         answers[f"/nodes/{node}/qemu/104/config"] = {"scsi0": "tank:vm-104-disk-0,size=1G"}
     session = Canned(answers, guests=guests)
-    with reading(session):
-        assert list(read.volumes_left_by_removal(session, [job()])) == left
+    assert list(read.volumes_left_by_removal(session, [job()])) == left
 
 
 @pytest.mark.parametrize(
@@ -222,8 +218,7 @@ def test_volumes_on_the_target_of_a_removed_job_are_only_left_if_the_guest_is_el
 )
 def test_check_mode_shows_a_job_as_marked_if_its_removal_is_not_awaited(options, removing):
     session = cluster(row())
-    with reading(session):
-        result = module.run(session, ReplicationRequest("104", present=False, **options), check=True)
+    result = module.run(session, ReplicationRequest("104", present=False, **options), check=True)
     assert ([item["removing"] for item in result["jobs"]], result["removed"], session.writes) == (
         removing,
         ["104-2"],
@@ -233,8 +228,7 @@ def test_check_mode_shows_a_job_as_marked_if_its_removal_is_not_awaited(options,
 
 def polled(session, todo, **options):
     replicator = Replicator(session, ReplicationRequest("104", **options), todo, [])
-    with reading(session):
-        return refusal(replicator.poll), replicator
+    return refusal(replicator.poll), replicator
 
 
 @pytest.mark.parametrize(
@@ -295,11 +289,10 @@ def test_the_old_copy_only_goes_while_the_job_of_the_new_one_works(fails, runs, 
 @pytest.mark.parametrize(("guests", "refused"), [([VM], False), ([replace(VM, node="pve3")], True), ([], True)])
 def test_no_repair_is_planned_for_a_guest_that_has_left(guests, refused):
     session = cluster(guests=guests, answers={f"{guest.path}/config": {} for guest in guests})
-    with reading(session):
-        assert (
-            refusal(repair.plan_repairs, session, [job()])
-            == "Guest 104 was migrated or deleted before its repair. Run this again." * refused
-        )
+    assert (
+        refusal(repair.plan_repairs, session, [job()])
+        == "Guest 104 was migrated or deleted before its repair. Run this again." * refused
+    )
 
 
 @pytest.mark.parametrize(
@@ -313,8 +306,7 @@ def test_no_repair_is_planned_for_a_guest_that_has_left(guests, refused):
 )
 def test_a_repair_only_waits_for_the_run_of_its_own_failing_job(rows, waits):
     session = cluster(*rows, answers={f"{VM.path}/config": {}})
-    with reading(session):
-        repair.plan_repairs(session, [job()])
+    repair.plan_repairs(session, [job()])
     assert (session.clock.now >= 60) == waits
 
 
@@ -352,8 +344,7 @@ def test_an_old_volume_only_goes_if_its_guest_is_as_planned(config, output, said
     session = with_shell(cluster(answers={f"{VM.path}/config": config}), output and shell)
     old = OldVolume(dataset=Dataset(name="tank/vm-104-disk-0"), kept_as=None)
     planned = ReplicaRepair(guest=VM, replica=judge_replica(ClusterState(), job()), old=(old,))
-    with reading(session):
-        assert (
-            refusal(repair.clear_old_volumes, session, [planned], Said()).partition(" of an interrupted")[0],
-            shell.typed,
-        ) == (said, typed)
+    assert (
+        refusal(repair.clear_old_volumes, session, [planned], Said()).partition(" of an interrupted")[0],
+        shell.typed,
+    ) == (said, typed)

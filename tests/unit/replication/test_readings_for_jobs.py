@@ -17,7 +17,6 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.replication
 from ansible_collections.pve.mobility.plugins.module_utils.execution.replication.replicator import Replicator
 from ansible_collections.pve.mobility.plugins.module_utils.execution.replication.request import ReplicationRequest
 from ansible_collections.pve.mobility.plugins.module_utils.planning.replication.replica_set import Settings
-from tests.helpers.inprocess import reading
 from tests.unit.checks.made import VM, cluster
 from tests.unit.move.canned import RIGHTS, Canned, Said, raised, refusal, rights
 
@@ -91,8 +90,7 @@ BOTH = {"nodes": ("pve1", "pve2", "pve3")}
 )
 def test_a_request_only_reads_what_its_changes_need(options, asked):
     session = replicated({f"{VM.path}/config": {}})
-    with reading(session):
-        decide.decide_jobs(session, ReplicationRequest("104", **options))
+    decide.decide_jobs(session, ReplicationRequest("104", **options))
     assert {ANALYZE, RIGHTS, "/storage"}.intersection(session.asked) == asked
 
 
@@ -188,7 +186,6 @@ def test_only_nodes_with_jobs_to_the_target_of_a_new_job_are_asked_for_coming_co
 )
 def test_check_mode_prints_each_change_and_writes_nothing(options, lines, changed):
     session, report = replicated({"/cluster/replication": ROWS[::-1]}), Said()
-    with reading(session):
-        result = run(session, ReplicationRequest("104", **options), report, check=True)
+    result = run(session, ReplicationRequest("104", **options), report, check=True)
     assert (result["changed"], [job["id"] for job in result["jobs"]]) == (changed, ["104-2", "104-3"])
     assert ([line[:17] for line in report.lines], session.writes) == (["  104 billing-db "] * lines, [])

@@ -9,7 +9,6 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.req
     wanted_disks,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.model.guests.guest_config import parse_guest_config
-from tests.helpers.inprocess import reading
 from tests.unit.checks.made import GIB, VM, stopped
 from tests.unit.move.canned import Canned, rights
 
@@ -54,12 +53,10 @@ def cluster(answers=None, guest=VM, **more):
 
 def moves(storage, lines, session=None, guest=VM, **options):
     session, known, request = session or cluster(), config(guest, **lines), DiskRequest("104", storage, **options)
-    with reading(session):
-        return facts.read_disk_moves(session, guest, known, request, wanted_disks(guest, known, request), None)
+    return facts.read_disk_moves(session, guest, known, request, wanted_disks(guest, known, request), None)
 
 
 def decide(lines, storage, answers=None, guest=OFF, shell=None, **options):
     session = cluster({f"{guest.path}/config": lines} | rights("VM.Audit", "Sys.Audit") | (answers or {}), guest)
     session.host_of = shell
-    with reading(session):
-        return prepare.decide_disks(session, DiskRequest(str(guest.vmid), storage, preflight="skip", **options))
+    return prepare.decide_disks(session, DiskRequest(str(guest.vmid), storage, preflight="skip", **options))

@@ -23,7 +23,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
     PermissionDenied,
     Unsupported,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.api.writes import Writes
+from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
 from ansible_collections.pve.mobility.plugins.module_utils.execution import volume_gate
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import in_progress, orphans
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.prepare import DiskDecision, decide_disks
@@ -56,22 +56,12 @@ CONFIG = {
 }
 
 
-class Answers:
+class Answers(Session):
     """A session that knows its answers, notes what it is asked, and refuses to write."""
 
-    typed_names = new_rows = ()
-    host_of = None
-    host = "pve1:8006"
-    quorum_seen = ("", 0.0)
-
     def __init__(self, answers: dict[str, Any]) -> None:
-        self.connection = Connection(("pve1:8006",), "root@pam")
+        super().__init__(Connection(("pve1:8006",), "root@pam"), Clock(1000.0))
         self.answers = answers
-        self.clock = Clock(1000.0)
-        self.sent = 0
-        self.written = Writes()
-        self.volume_users: dict[str | None, Any] = {}
-        self.reused = None
         self.asked: list[str] = []
 
     def get(self, path: str, params: dict[str, Any] | None = None, fresh: float = 0.0) -> Any:

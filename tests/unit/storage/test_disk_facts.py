@@ -38,7 +38,6 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.verdicts.unused
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.rate_limit import RateLimit
 from ansible_collections.pve.mobility.plugins.module_utils.work.claims import Claims
 from ansible_collections.pve.mobility.plugins.module_utils.work.record import Records
-from tests.helpers.inprocess import reading
 from tests.unit.checks.made import CT, GIB, VM, stopped
 from tests.unit.move.canned import NODES, Canned, refusal, rights, task
 from tests.unit.storage.made_disks import DENIED, DISK, STORAGES, cluster, config, decide, moves
@@ -313,21 +312,19 @@ def test_a_cd_drive_is_refused_with_what_it_holds(volid, holds):
 )
 def test_unused_disks_that_an_earlier_move_may_have_left_are_named(options, keys):
     known, session = config(unused0=DISK, unused1="fast:vm-104-disk-0", unused2="ceph:vm-104-disk-0"), cluster()
-    with reading(session):
-        rows = old_disk_rows(session, VM, known, DiskRequest("104", "ceph", **{"delete": True} | options))
+    rows = old_disk_rows(session, VM, known, DiskRequest("104", "ceph", **{"delete": True} | options))
     assert [(row["key"], row["command"]) for row in rows] == [(key, "") for key in keys]
 
 
 def test_an_old_disk_whose_entry_has_changed_gets_no_command():
     session = cluster({f"{VM.path}/config": {"unused0": "tank:vm-104-disk-1", "unused1": DISK}} | rights("VM.Audit"))
-    with reading(session):
-        rows = old_disk_rows(
-            session,
-            VM,
-            config(unused0=DISK, unused1="tank:vm-104-disk-1"),
-            DiskRequest("104", "ceph"),
-            [DISK, "tank:vm-104-disk-1"],
-        )
+    rows = old_disk_rows(
+        session,
+        VM,
+        config(unused0=DISK, unused1="tank:vm-104-disk-1"),
+        DiskRequest("104", "ceph"),
+        [DISK, "tank:vm-104-disk-1"],
+    )
     assert {(row["command"], row["reason"]) for row in rows} == {
         ("", "it is unknown whether a snapshot or another guest uses it")
     }
@@ -366,8 +363,7 @@ def test_a_container_that_a_run_has_left_off_is_started_unless_other_work_locks_
 
 def test_a_snapshot_without_the_parts_for_a_shutdown_is_read_again():
     session = cluster({f"{VM.path}/config": {}, "/cluster/options": {}} | rights("VM.Audit", "Sys.Audit"))
-    with reading(session):
-        judge_shutdown_for_disks(session, VM, 180, ClusterState(parts=("guests",), guests=(VM,)))
+    judge_shutdown_for_disks(session, VM, 180, ClusterState(parts=("guests",), guests=(VM,)))
     assert f"{VM.path}/pending" in session.asked
 
 

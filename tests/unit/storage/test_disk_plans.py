@@ -20,7 +20,6 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.moves.in_flight
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.cost import cost_of_copy
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.rate_limit import RateLimit
 from ansible_collections.pve.mobility.plugins.module_utils.work.claims import Claim, Claims
-from tests.helpers.inprocess import reading
 from tests.unit.checks.made import CT, GIB, VM, stopped
 from tests.unit.move.canned import NODES, Canned, Said, raised, refusal, rights, task
 from tests.unit.storage.made_disks import DISK, OFF, STORAGES, cluster, config, decide, moves
@@ -139,7 +138,7 @@ def checked(lines, storage="ceph", guest=VM, answers=None, others=(), **options)
         {f"{guest.path}/config": lines, "/cluster/options": {"mac_prefix": ""}} | ALL | (answers or {}), guest
     )
     own, request = Claims(session.clock, NODES), DiskRequest(str(guest.vmid), storage, **options)
-    with reading(session), own.turn():
+    with own.turn():
         decision = prepare.admit_disks(session, request, own, read_resources(session), MovesInFlight(others))
         claims = Claims(session.clock, NODES).of_others()
     own.close()
@@ -249,8 +248,7 @@ def test_an_orphan_is_a_disk_of_the_guest_that_nothing_uses_under_any_id(fresh, 
     )
     session = cluster(answers | ALL)
     session.guests.append(CT)
-    with reading(session):
-        found = find_orphans(session, VM, config(scsi0=DISK), ["tank", "alias"], fresh)
+    found = find_orphans(session, VM, config(scsi0=DISK), ["tank", "alias"], fresh)
     assert [item.volid for item in found.volumes] == [f"alias:vm-104-disk-{number}" for number in orphans]
 
 
@@ -265,10 +263,9 @@ def test_an_orphan_is_a_disk_of_the_guest_that_nothing_uses_under_any_id(fresh, 
 def test_the_source_of_a_copy_gets_the_command_that_deletes_it_if_nothing_objects(source, more, row):
     lines = {"scsi0": "half:vm-104-disk-0", "unused0": source, **more}
     session = cluster({f"{VM.path}/config": lines} | ALL)
-    with reading(session):
-        assert old_disk_rows(session, VM, config(**lines), DiskRequest("104", "half"), [source]) == [
-            {"key": "unused0", "volid": source, **row}
-        ]
+    assert old_disk_rows(session, VM, config(**lines), DiskRequest("104", "half"), [source]) == [
+        {"key": "unused0", "volid": source, **row}
+    ]
 
 
 @pytest.mark.parametrize(
@@ -311,13 +308,10 @@ def moved(log, status="OK", after=ON_CEPH, tasks=(), **options):
     session = cluster({f"{VM.path}/config": lines, "/nodes/pve1/qemu": []} | copy | ALL, tasks=[row, *tasks])
     session.clock.sleep(100)
     how = {name: options.pop(name) for name in ("check",) if name in options}
-    with reading(session):
-        try:
-            return session, move_disk.run(
-                session, DiskRequest("104", "ceph", preflight="skip", **options), report, **how
-            )
-        except MobilityError as error:
-            return session, error
+    try:
+        return session, move_disk.run(session, DiskRequest("104", "ceph", preflight="skip", **options), report, **how)
+    except MobilityError as error:
+        return session, error
 
 
 COPIED = ["transferred 1 GiB of 1 GiB (100%)", "WARN: slow", "TASK OK"]

@@ -15,7 +15,6 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.new
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.request import DiskRequest
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.work import DiskStep, DiskWork
 from ansible_collections.pve.mobility.plugins.module_utils.model.guests.guest_config import parse_guest_config
-from tests.helpers.inprocess import reading
 from tests.unit.checks.made import CT, VM
 from tests.unit.move.canned import Canned, raised, rights, task
 
@@ -112,8 +111,7 @@ def test_only_new_volumes_and_sources_of_this_run_count_as_left_behind(listed, l
     moving = mover(
         answers, moves=[{"disk": "scsi1", "from": "old:vm-104-disk-1"}], on_target=frozenset({"new:vm-104-disk-7"})
     )
-    with reading(moving.session):
-        error = outcome.failed_disk_error(moving.session, moving.work, step(), config(scsi0=OLD), "no", [])
+    error = outcome.failed_disk_error(moving.session, moving.work, step(), config(scsi0=OLD), "no", [])
     assert (error.details["leftovers"], error.message.partition("; ")[2]) == (
         left,
         f"{said}. Moved before that: scsi1.",

@@ -21,7 +21,6 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.zfs
     refuse_unknown_nodes,
     storage_on_nodes,
 )
-from tests.helpers.inprocess import reading
 from tests.unit.checks.made import CT, VM
 from tests.unit.move.canned import Canned, refusal, rights
 from tests.unit.storage.made_disks import DISK, cluster, config
@@ -33,8 +32,7 @@ def test_other_nodes_only_matter_for_a_shutdown_if_ha_may_start_the_guest_there(
         rights("VM.Audit", "Sys.Audit", "Datastore.Audit") | {f"{guest.path}/config": {}, "/cluster/options": {}}, guest
     )
     session.guests.append(replace(VM, vmid=105))
-    with reading(session):
-        judge_shutdown_for_disks(session, guest, 60)
+    judge_shutdown_for_disks(session, guest, 60)
     assert "/nodes/pve1/storage" in session.asked
     assert ("/nodes/pve2/storage" in session.asked) == other_nodes
     assert not [path for path in session.asked if "/105/" in path]
@@ -55,7 +53,7 @@ def test_a_disk_waits_for_the_shutdown_if_it_or_its_guest_needs_that(guest, befo
 
 def test_a_node_that_is_offline_is_not_asked_for_its_pools():
     session = Canned(offline=["pve3"])
-    with reading(session), Reader(session) as reader:
+    with Reader(session) as reader:
         found = read_nodes(reader, read_resources(session))
     assert (set(found["pve3"].why.values()), [path for path in session.asked if "pve3" in path]) == (
         {"it is offline"},

@@ -12,7 +12,6 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.volume_gate
     judge_unused_disks,
     with_other_volume_users,
 )
-from tests.helpers.inprocess import reading
 from tests.unit.checks.made import VM
 from tests.unit.checks.made import cluster as snapshot
 from tests.unit.move.canned import rights
@@ -32,8 +31,7 @@ def orphans(storage, names, fresh=0.0, uses=None):
     answers = {f"/nodes/pve1/storage/{storage}/content": content, f"{VM.path}/config": {"scsi0": DISK}}
     session = cluster(answers | {f"{FAR.path}/config": uses or {}} | rights("VM.Audit", "Datastore.Allocate"))
     session.guests.append(FAR)
-    with reading(session):
-        found = find_orphans(session, VM, config(scsi0=DISK), [storage], fresh)
+    found = find_orphans(session, VM, config(scsi0=DISK), [storage], fresh)
     return [item.volid for item in found.volumes], listed, any(path.startswith(FAR.path) for path in session.asked)
 
 
@@ -72,8 +70,7 @@ NEAR = replace(VM, vmid=106)
 def test_neighbours_are_read_if_they_may_use_the_local_volumes_of_a_guest(lines, neighbour, asked, known):
     session = cluster({f"{NEAR.path}/config": {"scsi0": neighbour}} | rights("VM.Audit"))
     session.guests = [VM, NEAR, FAR]
-    with reading(session):
-        state = with_other_volume_users(session, snapshot(VM, lines, guests=(VM, NEAR, FAR)), [VM])
+    state = with_other_volume_users(session, snapshot(VM, lines, guests=(VM, NEAR, FAR)), [VM])
     assert [item.vmid for item in state.guest_configs] == known
     assert ([path for path in session.asked if path.endswith("/config")], bool(session.asked)) == (
         [f"{NEAR.path}/config"] * asked,
@@ -91,15 +88,13 @@ def sharing(uses, own=None):
 def test_a_volume_is_only_called_needed_by_a_new_reading():
     uses = {"scsi0": DISK}
     session = sharing(uses)
-    with reading(session):
-        assert judge_source(session, VM, DISK).needed
-        uses.clear()
-        assert not judge_source(session, VM, DISK).needed
-        session.asked.clear()
-        assert (judge_source(session, VM, DISK).needed, set(session.asked)) == (False, {"/storage"})
+    assert judge_source(session, VM, DISK).needed
+    uses.clear()
+    assert not judge_source(session, VM, DISK).needed
+    session.asked.clear()
+    assert (judge_source(session, VM, DISK).needed, set(session.asked)) == (False, {"/storage"})
 
 
 def test_only_the_unused_entries_with_the_given_volumes_are_judged():
     session = sharing({}, {"scsi0": DISK, "unused0": "tank:vm-104-disk-1", "unused1": "tank:vm-104-disk-2"})
-    with reading(session):
-        assert list(judge_unused_disks(session, VM, [DISK, "tank:vm-104-disk-1"])) == ["unused0"]
+    assert list(judge_unused_disks(session, VM, [DISK, "tank:vm-104-disk-1"])) == ["unused0"]

@@ -14,7 +14,6 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.storage.zfs_sto
     parse_zfs_definition,
     plan_storage_change,
 )
-from tests.helpers.inprocess import reading
 from tests.unit.checks.made import GIB, VM
 from tests.unit.move.canned import NODES, Canned, InTurn, raised, refusal, rights, task
 
@@ -37,8 +36,7 @@ def cluster(answers=None, release="9.3", **more):
 
 
 def change(session, **options):
-    with reading(session):
-        return zfs_storage.run(session, zfs_storage.from_options({"storage": "tank", **options}))
+    return zfs_storage.run(session, zfs_storage.from_options({"storage": "tank", **options}))
 
 
 @pytest.mark.parametrize(("release", "digest"), [("9.3", {"digest": "d"}), ("9.2", {})])
@@ -144,10 +142,9 @@ def test_only_reserved_volumes_of_the_storage_stay_thick(zvols, names):
     session = cluster({CONTENT: rows})
     session.host_of, session.zvols = lambda _session, _node: None, {"pve1": (0.0, zvols)}
     sparse = plan_storage_change(TANK, parse_zfs_definition({"storage": "tank", "sparse": True}), False)
-    with reading(session):
-        assert [item.evidence for item in thick_volume_findings(session, sparse, ["pve1"])] == [
-            {"volumes": names, "certain": bool(zvols)}
-        ]
+    assert [item.evidence for item in thick_volume_findings(session, sparse, ["pve1"])] == [
+        {"volumes": names, "certain": bool(zvols)}
+    ]
 
 
 @pytest.mark.parametrize(
@@ -181,10 +178,9 @@ def test_booleans_are_on_and_off_for_zfs():
 
 
 def audit(session, wanted=None, *given, **named):
-    with reading(session):
-        return zfs_standard.run(
-            session, zfs_standard.parse_standards({"tank": {"pool": "tank/vm", **(wanted or {})}}), *given, **named
-        )
+    return zfs_standard.run(
+        session, zfs_standard.parse_standards({"tank": {"pool": "tank/vm", **(wanted or {})}}), *given, **named
+    )
 
 
 @pytest.mark.parametrize(
@@ -292,11 +288,10 @@ def test_each_kind_of_change_has_its_request_and_its_result(before, options, aft
     )
     assert [node["dataset"] for node in result["nodes"]] == [True] * 3
     check = cluster({"/storage": before})
-    with reading(check):
-        assert (
-            zfs_storage.run(check, zfs_storage.from_options({"storage": "tank", **options}), check=True),
-            check.writes,
-        ) == (result, [])
+    assert (
+        zfs_storage.run(check, zfs_storage.from_options({"storage": "tank", **options}), check=True),
+        check.writes,
+    ) == (result, [])
 
 
 USED = {CONTENT: [{"volid": "tank:vm-104-disk-0", "vmid": 104}], f"{VM.path}/config": {"scsi0": "tank:vm-104-disk-0"}}
@@ -319,8 +314,7 @@ ALIAS = {"/storage": [TANK, TANK | {"storage": "alias"}]}
 )
 def test_a_change_is_refused_if_a_guest_may_lose_a_disk_or_a_node_lacks_the_dataset(answers, options, verb):
     session = cluster(answers)
-    with reading(session):
-        error = raised(zfs_storage.run, session, zfs_storage.from_options({"storage": "tank", **options}), check=True)
+    error = raised(zfs_storage.run, session, zfs_storage.from_options({"storage": "tank", **options}), check=True)
     assert (error and (error.kind, error.message.partition(":")[0].partition("\n")[0])) == (
         verb and ("blocked", f"The storage tank cannot be {verb}")
     )

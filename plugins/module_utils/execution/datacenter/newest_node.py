@@ -62,7 +62,7 @@ def newest_host(session: Session) -> NewestHost:
     silent: NodeUnreachable | None = None
     for host in hosts:
         try:
-            found[host] = _read_host_version(Session(replace(session.connection, hosts=(host,))), host)
+            found[host] = _read_host_version(session.copy(replace(session.connection, hosts=(host,))), host)
         except NodeUnreachable as error:
             silent = error
     if not found:
@@ -70,7 +70,7 @@ def newest_host(session: Session) -> NewestHost:
     best = max(found.values())
     files = (DATACENTER, STORAGE, USERS)
     kept = [host for host, version in found.items() if not any(file.loses(version, best) for file in files)]
-    return NewestHost(session.to(replace(session.connection, hosts=tuple(kept))), found[kept[0]])
+    return NewestHost(session.copy(replace(session.connection, hosts=tuple(kept))), found[kept[0]])
 
 
 def newest_first(session: Session) -> Session:
@@ -83,7 +83,7 @@ def newest_first(session: Session) -> Session:
     if hosts[:1] == newest[:1]:
         return session
     others = tuple(host for host in hosts if host not in newest)
-    return session.to(replace(session.connection, hosts=(*newest, *others)))
+    return session.copy(replace(session.connection, hosts=(*newest, *others)))
 
 
 def _read_host_version(session: Session, host: str) -> Version:

@@ -52,7 +52,7 @@ def with_trusted_hosts(session: Session, node: str, *, said_dead: bool) -> Sessi
 
 
 def _with_hosts(session: Session, hosts: tuple[str, ...]) -> Session:
-    return session.to(replace(session.connection, hosts=hosts))
+    return session.copy(replace(session.connection, hosts=hosts))
 
 
 def _viewpoints(session: Session) -> list[Viewpoint]:

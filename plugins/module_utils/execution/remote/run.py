@@ -46,7 +46,8 @@ def remote_migrate(
     """Move guests to another cluster, and return the result, which has all guests after a failure too."""
     with contextlib.ExitStack() as stack:
         debts = TransferRecord(session, request, stack)
-        target_session = session.to(request.target_cluster)
+        target_session = session.copy(request.target_cluster)
+        target_session.forget_cluster()
         source = Side(session, host_of, guard=debts.guard)
         target = Side(target_session, host_of, guard=debts.guard)
         work = RemoteMoves(request, debts, report, source=source, target=target, check=check)
