@@ -211,4 +211,4 @@ def _may_see(call: Call, row: dict[str, Any]) -> bool:
             storage = f"/storage/{call['storage']}"
             allowed = "vmid" in row and call.may(f"/vms/{row['vmid']}", "VM.Backup")
             return allowed and call.may(storage, "Datastore.AllocateSpace")
-    return True
+    return bool(row["content"] != "snippets")

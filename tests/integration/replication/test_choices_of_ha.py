@@ -133,3 +133,21 @@ def test_a_layout_does_not_leave_a_stopped_guest_on_a_node_without_its_network()
     lab = cluster({100: VM | {"ha": False, "running": False, "net": "lan"}}, **LAN)
     assert task(lab, "guest_layout", guest="100", node="pve2")["failed"]
     succeeds(lab, "guest_layout", guest="100", node="pve3")
+
+
+def with_a_script_on_pve2():
+    storages = {
+        "tank": {"type": "zfspool", "pool": "tank", "sparse": True, "size": "500G"},
+        "local": {"type": "dir", "path": "/var/lib/vz", "content": "snippets"},
+    }
+    volumes = [{"storage": "local", "node": "pve2", "volume": "snippets/hook.sh", "size": "1K"}]
+    return cluster({100: VM | {"hookscript": "local:snippets/hook.sh"}}, storages=storages, volumes=volumes)
+
+
+@pytest.mark.parametrize(("shells", "nodes"), [(True, ["pve1", "pve2"]), (False, THREE)], ids=["ssh", "token-alone"])
+def test_a_script_that_the_token_cannot_see_is_looked_for_by_ssh(shells, nodes):
+    lab = with_a_script_on_pve2()
+    result = ask(lab, "guest_layout", THREE, nights=1, features=["everyday", "ha"], shells=shells)
+    assert nodes_of(lab) == nodes
+    assert any("hook.sh" in text and "pve3" in text for text in result["warnings"])
+    assert any("hook.sh" in text and "pve2" in text for text in result["warnings"]) != shells
