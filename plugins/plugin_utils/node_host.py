@@ -12,6 +12,7 @@ from ansible.errors import AnsibleConnectionFailure, AnsibleError
 from ..module_utils.api.errors import MobilityError, NodeUnreachable
 from ..module_utils.api.rehearsal import is_rehearsal, not_simulated_error
 from ..module_utils.execution.node.host import Output, ScriptHost
+from .hidden_output import output_hidden
 from .keepalive import keep_alive
 
 _HOST_VARIABLES = {"rolling_upgrade": "rolling_upgrade_hosts", "drain_node": "drain_node_host"}
@@ -38,7 +39,8 @@ def host_of(action: Any) -> ScriptHost:
         try:
             # A module would fail while Python is being upgraded, or when the disk is full.
             line = f"{_environment(action)} {shlex.join(command)}"
-            result = action._low_level_execute_command(line, encoding_errors="replace")
+            with output_hidden():
+                result = action._low_level_execute_command(line, encoding_errors="replace")
         except AnsibleConnectionFailure as problem:
             why = str(problem).strip().splitlines()[-1].rpartition("via ssh: ")[2].rstrip(".")
             raise NodeUnreachable(f"{name} cannot be reached by SSH ({why}): {_ssh_remedy(action, name)}.") from None

@@ -1,21 +1,17 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Asks the shells of inventory hosts for a ticket of root, and keeps that ticket out of Ansible's output."""
+"""Asks the shells of inventory hosts for a ticket of root."""
 
 from __future__ import annotations
 
 import shlex
-from collections.abc import Callable, Iterator
-from contextlib import closing, contextmanager
-from functools import partial
+from contextlib import closing
 from typing import Any
 
 from ansible.errors import AnsibleError
-from ansible.utils.display import Display
 
 from ...module_utils.api.connection import CREDENTIALS
 from ...module_utils.api.errors import Invalid, MobilityError
-from ...module_utils.api.trace import without_secrets
 from ...module_utils.common.ignoring import log_ignored
 from ...module_utils.execution.node.login import LOGIN_LINES, NodeLogin, parse_login
 from ..action import Action
@@ -104,31 +100,8 @@ class Shells:
         """Send the one command. The task's own host also shows whether the module could log in there."""
         is_place = action is self._action and self._said.runs_on_hosts
         probes = probe_lines(action.python, or_api_host=False) if is_place else []
-        with _tickets_hidden():
-            of_ticket, of_files, *of_probes = host_of(action).run_lines([*LOGIN_LINES, *probes])
+        of_ticket, of_files, *of_probes = host_of(action).run_lines([*LOGIN_LINES, *probes])
         if is_place:
             self.probes = (of_probes[0].rc == 0, of_probes[1].rc == 0)
         self.connections[host] = action._connection
         return parse_login(host, of_ticket, of_files)
-
-
-@contextmanager
-def _tickets_hidden() -> Iterator[None]:
-    """Keep Ansible from showing a ticket in the output of a command.
-
-    ``no_log`` would also hide why SSH has failed, and does not hold for ``ANSIBLE_DEBUG``.
-    """
-
-    def masked(show: Callable[..., None], msg: object, host: str | None = None) -> None:
-        show(without_secrets(str(msg)), host=host)
-
-    display = Display()
-    methods: dict[str, Any] = {"v" * level: partial(masked, getattr(display, "v" * level)) for level in range(1, 7)}
-    # It gets the output in pieces, in which no ticket can be recognized.
-    methods["debug"] = lambda *_arguments, **_options: None
-    vars(display).update(methods)
-    try:
-        yield
-    finally:
-        for name in methods:
-            delattr(display, name)

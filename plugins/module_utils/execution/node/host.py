@@ -28,6 +28,9 @@ NOT_FOUND = 127
 """The exit status of a command that is not installed."""
 BATCH = 20
 """The most commands in one round trip. A script has to fit into one argument."""
+_MARK = "pve-mobility-"
+_OUTPUT = re.compile(rf"{_MARK}[0-9a-f]{{16}}:\d.*", re.DOTALL)
+"""What a script of :class:`ScriptHost` has printed, from its first mark on."""
 log = logging.getLogger(__name__)
 
 
@@ -129,7 +132,7 @@ class ScriptHost(Host):
 
     def run_lines(self, lines: Sequence[str]) -> list[Output]:
         """Run lines of the shell as one script, and return the exit status and output of each."""
-        mark = f"pve-mobility-{secrets.token_hex(8)}:"
+        mark = f"{_MARK}{secrets.token_hex(8)}:"
         # ps and pgrep list the shell that runs this script, so its own text must have no mark with a number.
         script = f'export LC_ALL=C PATH="$PATH:/usr/sbin:/sbin"; echo {mark}$?'
         for line in lines:
@@ -150,6 +153,11 @@ class ScriptHost(Host):
         if len(outputs) < len(lines):
             raise NodeUnreachable(f"The connection to {self.name} ended during a command: check its network and SSH.")
         return outputs
+
+
+def without_script_output(text: str) -> str:
+    """Return a text up to the output of a script of :class:`ScriptHost`."""
+    return _OUTPUT.sub("(output not shown)", text)
 
 
 class LateHost(Host):

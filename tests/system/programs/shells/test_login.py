@@ -46,7 +46,7 @@ def test_root_and_a_user_with_sudo_log_in_and_no_ticket_is_shown(cluster, tmp_pa
         said = cluster.play(playbook, "-vvvv", environment=bare | {"ANSIBLE_DEBUG": "1"})
         assert f"as root@pam, through {giver}" in said
         assert 100 in cluster.lab.cluster.nodes[target].running
-        assert "rotating" in said, "Ansible shows the output of the command"
+        assert "(output not shown)" in said, "Ansible would have shown the output of the command"
         assert not re.search("PVE(:|%3A)root", said.text + (tmp_path / "log").read_text())
     assert "assemble_ticket" in cluster.roots["pve2"].sh("cat /run/sudo.log")
 

@@ -57,6 +57,16 @@ def test_guests_are_recovered_and_come_home(start):
     assert "kept-" in cluster.play("status")
 
 
+def test_ansible_shows_no_configuration_that_a_recovery_reads(start, tmp_path):
+    guests = {100: vm(cipassword="hunter2"), 200: CONTAINER | {"lxc.environment.runtime": "PASSWORD=hunter2"}}
+    lab = dead(guests)
+    everything = {"ANSIBLE_DEBUG": "1", "ANSIBLE_LOG_PATH": str(tmp_path / "log")}
+    said = start(lab).play("recover_node", "-vvv", environment=everything, node="pve1", powered_off="pve1")
+    assert running(lab) == [(100, "pve2"), (200, "pve2")]
+    assert "cat /etc/pve/nodes/pve1/lxc/200.conf" in said
+    assert "hunter2" not in said.text + (tmp_path / "log").read_text()
+
+
 def test_one_of_two_nodes_goes_on_alone_and_the_other_is_retired(start):
     lab = alive({100: vm(memory="16G")}, nodes=["pve1", "pve2"])
     lab.post("/nodes/pve1/qemu/100/migrate", {"target": "pve2", "online": 1, "with-local-disks": 1})
