@@ -139,7 +139,7 @@ guests:
       sample: 425
     last_sync: {description: Unix time of the copy., type: int, sample: 1795401720}
     left_out:
-      description: Disks and devices that the temporary guest did not have.
+      description: Disks, devices and settings that the temporary guest lacked.
       type: list
       elements: str
       sample: [hostpci0]

@@ -150,3 +150,11 @@ def test_nothing_is_written_without_quorum(lab: Lab) -> None:
     lab.advance(10)
     refused = lab.request("PUT", f"{VM}/config", {"onboot": 1})
     assert refused.status == 500 and refused.reason.endswith("- Permission denied")
+
+
+def test_the_environment_of_a_container_is_stored_as_raw_lines_and_hidden_from_auditors(lab: Lab) -> None:
+    lab.put(f"{CT}/config", {"env": "A=1\0B=two words"})
+    assert "lxc.environment.runtime: B=two words\n" in (lab.cluster.fs.read("nodes/pve1/lxc/200.conf") or "")
+    assert lab.get(f"{CT}/config")["env"] == "A=1\0B=two words"
+    assert "env" not in lab.get(f"{CT}/config", auth=_grant(lab, "VM.Audit"))
+    assert lab.request("PUT", f"{CT}/config", {"env": "node.name=a"}).status == 400

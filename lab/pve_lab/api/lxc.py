@@ -55,7 +55,11 @@ def ct_index(call: Call) -> list[dict[str, str]]:
 @route("GET", "/nodes/{node}/lxc/{vmid}/config", NODE, VMID, opt("current", "boolean"), opt("snapshot", max_length=40),
        permission=AUDIT)  # fmt: skip
 def ct_config(call: Call) -> dict[str, Any]:
-    return read_config(call, "lxc")
+    config = read_config(call, "lxc")
+    # LXC.pm:delete_read_restricted_options
+    if not call.cluster.users.may(call.identity, f"/vms/{call['vmid']}", "VM.Config.Options"):
+        config.pop("env", None)
+    return config
 
 
 @route("GET", "/nodes/{node}/lxc/{vmid}/pending", NODE, VMID, permission=AUDIT)

@@ -36,6 +36,8 @@ _AT_ONCE = re.compile(
     r"|net\d+|usb\d+|scsi\d+|virtio\d+|sata\d+|ide\d+|unused\d+|migrate_speed|migrate_downtime|parent|args)$"
 )
 """Keys that a running VM takes over at once (hotplug of network, disks and USB is on by default)."""
+_ENVIRONMENT = re.compile(r"\w+=[\t -~\x80-\U0010ffff]*")
+"""One variable in ``env`` of a container (LXC/Config.pm:$confdesc)."""
 _CALL_ONLY = frozenset({"delete", "revert", "digest", "skiplock", "force", "import-working-storage"})
 _INTERNAL = frozenset({"lock", "parent", "snaptime", "vmstate", "digest", "meta"})
 _DRIVE_OPTIONS = frozenset(
@@ -86,6 +88,8 @@ def check_values(type: str, values: Mapping[str, str]) -> None:
     for key, value in values.items():
         if not known_key(type, key) or key in _INTERNAL - {"lock"}:
             errors[key] = UNKNOWN
+        elif key == "env" and not all(map(_ENVIRONMENT.fullmatch, value.split("\0"))):
+            errors[key] = "value does not match the regex pattern"
         elif type == "qemu" and VM_DISK.match(key):
             bad = [name for name in parse_drive(key, value).options if name not in _DRIVE_OPTIONS]
             if bad:
@@ -184,6 +188,8 @@ def _apply(
                 config.pending[key] = value
         elif disk.match(key):
             _set_disk(cluster, node, type, vmid, config, key, value)
+        elif key == "env":
+            config.current["lxc.environment.runtime"] = value
         elif key in {"description"}:
             config.current[key] = value if value.endswith("\n") else f"{value}\n"
             if not value:

@@ -8,6 +8,8 @@ import re
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
+from .quoted_config import without_quoted_config
+
 _AT_REST = ("started", "stopped", "ignored", "disabled")
 
 
@@ -45,6 +47,10 @@ def _summarize_guest(data: Mapping[str, Any]) -> str:
     return _format_fields(data, "status", "qmpstatus", "lock", "running-qemu")
 
 
+def _summarize_task(data: Mapping[str, Any]) -> str:
+    return without_quoted_config(_format_fields(data, "status", "exitstatus"))
+
+
 def _summarize_failing_jobs(rows: Iterable[Mapping[str, Any]]) -> str:
     return "; ".join(
         _format_fields(row, "id", "target", "fail_count", "error") for row in rows if row.get("fail_count")
@@ -69,7 +75,7 @@ _SUMMARIES: list[tuple[re.Pattern[str], Callable[[Any], str]]] = [
     (re.compile(r"^/cluster/status$"), _summarize_members),
     (re.compile(r"/manager_status$"), _summarize_ha_manager),
     (re.compile(r"/\d+/status/current$"), _summarize_guest),
-    (re.compile(r"/tasks/[^/]+/status$"), lambda data: _format_fields(data, "status", "exitstatus")),
+    (re.compile(r"/tasks/[^/]+/status$"), _summarize_task),
     (re.compile(r"^/nodes/[^/]+/replication$"), _summarize_failing_jobs),
     (re.compile(r"/replication/[^/]+/status$"), lambda data: _summarize_failing_jobs([data])),
     (re.compile(r"/replication/[^/]+/log$"), _end_of_log),

@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from ..model.cluster.running import RunningTask
+from .quoted_config import without_quoted_config
 from .session import Session
 from .upid import Upid
 
@@ -205,7 +206,7 @@ def _parse_task(row: Mapping[str, Any]) -> ListedTask:
     return ListedTask(
         upid=str(row["upid"]),
         running=running,
-        exitstatus=None if running else str(row.get("status")),
+        exitstatus=None if running else without_quoted_config(str(row.get("status"))),
         node=str(row.get("node") or ""),
         type=str(row.get("type") or ""),
         id=str(row.get("id") or ""),

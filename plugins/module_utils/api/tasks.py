@@ -11,6 +11,7 @@ from datetime import datetime
 from itertools import pairwise
 
 from .errors import ApiError, NotFound
+from .quoted_config import without_quoted_config
 from .session import Session
 from .task_list import TaskStatus, newest_tasks
 from .upid import Upid
@@ -47,7 +48,7 @@ class TaskLog:
             rows = session.get(
                 f"/nodes/{self.upid.node}/tasks/{self.upid.text}/log", {"start": start, "limit": LOG_PAGE}
             )
-            texts = [str(row.get("t", "")) for row in rows or () if int(row.get("n", 0)) > start]
+            texts = [without_quoted_config(str(row.get("t", ""))) for row in rows or () if int(row.get("n", 0)) > start]
             if start == 0 and texts == ["no content"]:
                 texts = []
             fresh += texts
@@ -74,7 +75,10 @@ def status(session: Session, upid: Upid) -> TaskStatus:
         if "no such task" in f"{error.reason} {error.parameters}":
             raise NotFound(f"{upid.node} no longer has the task {upid.text}: its log has been removed.") from None
         raise
-    return TaskStatus(upid.text, row.get("status") == "running", row.get("exitstatus"))
+    exitstatus = row.get("exitstatus")
+    if exitstatus is not None:
+        exitstatus = without_quoted_config(exitstatus)
+    return TaskStatus(upid.text, row.get("status") == "running", exitstatus)
 
 
 def cancel(session: Session, upid: Upid) -> None:

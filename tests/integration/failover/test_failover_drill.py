@@ -251,6 +251,18 @@ def test_a_container_from_an_oci_image_runs_its_program_as_the_original_does() -
     assert {key: ran.get(key) for key in program} == program
 
 
+def test_a_variable_that_the_api_refuses_is_left_out_and_the_others_are_set() -> None:
+    cluster = lab(search={"type": "ct", "agent": None, "lxc.environment.runtime": "node.name=a\0B=2"})
+    environments = set()
+
+    def look() -> None:
+        if 9_000_100 in cluster.cluster.nodes["pve2"].running:
+            environments.add(cluster.get("/nodes/pve2/lxc/9000100/config").get("env"))
+
+    (row,) = drill(cluster, look, guests=[100])["guests"]
+    assert (row["state"], row["left_out"], environments) == ("booted", ["env"], {"B=2"})
+
+
 @pytest.mark.parametrize(("limits", "works"), [("", True), (",upper=1000", True), (",upper=150", False)])
 def test_a_drill_keeps_to_the_range_that_next_id_enforces(limits: str, works: bool) -> None:
     datacenter, release = {"next-id": f"enforce=1{limits}"}, CLUSTER["node_defaults"] | {"release": 9.3}

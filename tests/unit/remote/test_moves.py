@@ -9,6 +9,7 @@ import re
 
 import pytest
 
+from ansible_collections.pve.mobility.plugins.module_utils.api.quoted_config import without_quoted_config
 from ansible_collections.pve.mobility.plugins.module_utils.api.tasks import TaskLog
 from ansible_collections.pve.mobility.plugins.module_utils.api.upid import Upid
 from ansible_collections.pve.mobility.plugins.module_utils.execution.remote.attempt import Attempt
@@ -281,7 +282,7 @@ def test_neither_the_secret_nor_the_logged_configuration_is_shown():
     ],
 )
 def test_genuine_logs_are_understood(name, switched, snapshot, cause):
-    lines = [row["t"] for row in recorded(f"{name}.task-log")["body"]["data"]]
+    lines = [without_quoted_config(row["t"]) for row in recorded(f"{name}.task-log")["body"]["data"]]
     attempt = Attempt(TaskLog(Upid.parse(recorded(name)["body"]["data"]), lines))
     assert (attempt.tunnel.node, attempt.switched, attempt.snapshot) == ("far1", switched, snapshot)
     assert cause is None or attempt.cause.startswith(cause)

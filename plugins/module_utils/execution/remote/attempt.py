@@ -1,9 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What the tasks of both clusters prove about a move between them.
-
-Their logs can hold a guest's whole configuration, so no line leaves this file unfiltered.
-"""
+"""What the tasks of both clusters prove about a move between them."""
 
 from __future__ import annotations
 
@@ -26,7 +23,6 @@ _SWITCH = re.compile(r'tunnel: -> sending command "(resume|unlock)"|stopping NBD
 _COPIED = re.compile(r"volume '[^']+' is '([\w.-]+:[\w./-]+)' on the target")
 _ORIGINAL = re.compile(r"volume '([^']+)' is '[^']+' on the target")
 _SENT = re.compile(r"(?:full send of|send from \S+ to) (\w[\w./:-]*@__migration__) ")
-_ARGUMENTS = re.compile(r"""'?\{".*\}'|'?\{".*""")
 _RUNNING = ("start", "resume")
 _REPLACING = re.compile("create|restore|destroy|igrate|tunnel")
 
@@ -105,12 +101,10 @@ class Attempt:
 
     @property
     def cause(self) -> str:
-        """Why the task failed, without any part of the guest's configuration."""
-        text = tasks.failure_cause([_ARGUMENTS.sub("…", line) for line in self.log.lines], self.exitstatus)
+        """Why the task failed."""
+        text = tasks.failure_cause(self.log.lines, self.exitstatus)
         if "failed to decode tunnel reply" in text or text in ("migration aborted", "migration problems"):
             return "the task was cancelled, or its connection to the target broke"
-        # The target quotes lines and values that it cannot parse.
-        text = re.sub(r"(unable to parse (?:config|value of '[\w-]+')).*", r"\1", text)
         return text.replace("error - tunnel command … failed - failed", "the target failed")
 
 
