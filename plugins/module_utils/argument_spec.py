@@ -16,7 +16,7 @@ from ansible.module_utils.common.parameters import env_fallback
 from ansible.module_utils.common.validation import check_type_dict
 from ansible.module_utils.errors import AnsibleFallbackNotFound
 
-from .api.connection import api_host_of_environment
+from .api.connection import CREDENTIALS, api_host_of_environment, options_with_token_secret
 from .api.errors import Invalid
 from .common.quantity import parse_rate_mb, parse_seconds
 from .common.spelling import invalid_choice_message, match_ignoring_case, suggest_name
@@ -109,6 +109,27 @@ THRESHOLDS: dict[str, Any] = {
 def spec(**own: dict[str, Any]) -> dict[str, dict[str, Any]]:
     """Return a module's argument specification: its own options and those of the connection."""
     return {**own, **CONNECTION_SPEC}
+
+
+def hiding_misplaced_secrets(spec: Spec, arguments: Mapping[str, Any]) -> Spec:
+    """Return the specification with ``no_log`` for each option that has got a token's secret by mistake.
+
+    Ansible returns and logs the options of a module before that can refuse them.
+    """
+    account = dict(arguments)
+    for name, variable in CREDENTIALS.items():
+        if "fallback" in spec.get(name, ()):
+            account.setdefault(name, os.environ.get(variable))
+    misplaced = options_with_token_secret(account)
+    found = {}
+    for name, row in spec.items():
+        if name in misplaced:
+            found[name] = row | {"no_log": True}
+        elif "options" in row and isinstance(arguments.get(name), Mapping):
+            found[name] = row | {"options": hiding_misplaced_secrets(row["options"], arguments[name])}
+        else:
+            found[name] = row
+    return found
 
 
 def property_option(key: str) -> dict[str, Any]:

@@ -23,7 +23,14 @@ from .api.rehearsal import is_rehearsal, with_simulated_connection
 from .api.session import Session
 from .api.trace import is_tracing
 from .api.writes import Writes
-from .argument_spec import Spec, describe_bad_value, normalize_options, with_checked_layouts, with_policy
+from .argument_spec import (
+    Spec,
+    describe_bad_value,
+    hiding_misplaced_secrets,
+    normalize_options,
+    with_checked_layouts,
+    with_policy,
+)
 from .checks.consent import describe_allowed_losses
 from .common.ignoring import ignoring
 from .execution.grant_command import with_grant_command, with_grant_remedies
@@ -245,12 +252,14 @@ def main(spec: Spec, work: Work) -> NoReturn:
 
     This is the way for every connection but the local one.
     """
+    # ansible-test replaces the function by one that returns nothing.
+    arguments = _load_params() or {}
+    spec = hiding_misplaced_secrets(spec, arguments)
     if "ANSIBLE_ASYNC_DIR" in os.environ:
         # The result of a background task is a file that everybody on the machine can read. From ansible-core 2.22 on,
         # it has all secrets that were not known before Ansible read the options.
-        ArgumentSpecValidator(spec).validate(_load_params())
-    # ansible-test replaces the function by one that returns nothing.
-    if wrong := describe_bad_value(spec, _load_params() or {}):
+        ArgumentSpecValidator(spec).validate(arguments)
+    if wrong := describe_bad_value(spec, arguments):
         # The types are left out, because Ansible's own check of this value would end in a traceback.
         _Module(argument_spec={name: _untyped_option(row) for name, row in spec.items()}).fail_json(wrong)
     module = _Module(argument_spec=spec, supports_check_mode=True)

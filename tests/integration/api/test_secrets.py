@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Iterator, Mapping
 from pathlib import Path
@@ -136,3 +137,40 @@ def test_a_journal_does_not_repeat_what_ansible_masks() -> None:
     secrets.register_secret(PASSWORD)
     node = _with_drain({"name": "pve1", "state": "failed", "why": f"cannot reach http://me:{PASSWORD}@proxy"})
     assert node["why"].startswith("cannot reach http://me:") and PASSWORD not in node["why"]
+
+
+@pytest.mark.parametrize("on_host", [False, True])
+def test_a_secret_in_another_option_is_refused_and_not_shown(on_host: bool, lab: Lab, tmp_path: Path) -> None:
+    swapped = {"api_user": "admin@pve", "api_token_id": SECRET, "api_token_secret": "deploy"}
+    accounts = [
+        swapped,
+        {"api_user": "", "api_token_id": SECRET, "api_token_secret": "admin@pve!deploy"},
+        swapped | {"api_token_id": f"admin@pve!{SECRET}\n"},
+        swapped | {"api_token_id": f"admin@pve!deploy={SECRET}"},
+        {"api_user": SECRET, "api_token_id": "deploy", "api_token_secret": "admin@pve"},
+    ]
+    remote = {"guests": "100", "target_cluster": swapped | {"api_host": lab.info["nodes"]["pve1"]}}
+    own = {"api_user": "admin@pve", "api_token_id": "deploy", "api_token_secret": WRONG}
+    tasks = [
+        *({"pve.mobility.status_info": account} for account in accounts),
+        {"pve.mobility.status_info": {}, "vars": {f"pve_{name}": value for name, value in swapped.items()}},
+        # The environment has the token.
+        {"pve.mobility.status_info": {}},
+        {"pve.mobility.preflight": {}},
+        {"pve.mobility.remote_migrate": own | remote},
+    ]
+    refused = {"register": "result", "failed_when": "'contains the token' not in result.msg"}
+    playbook = tmp_path / "play.yml"
+    plays = [{"hosts": "localhost", "gather_facts": False, "tasks": [task | refused for task in tasks]}]
+    playbook.write_text(json.dumps(plays), encoding="utf-8")
+    environment = {
+        "PROXMOX_TOKEN_ID": SECRET,
+        "PROXMOX_TOKEN_SECRET": "deploy",
+        "ANSIBLE_LOG_PATH": str(tmp_path / "ansible.log"),
+        "ANSIBLE_INJECT_INVOCATION": "1",
+    }
+    outcome = play(playbook, lab, "-vvv", variables={"pve_run_on_host": on_host}, environment=environment)
+    assert outcome.code == 0, outcome.text[-3000:]
+    assert '"api_token_id": "VALUE_SPECIFIED_IN_NO_LOG_PARAMETER"' in outcome.text
+    texts = {"the output": outcome.text, "the log": (tmp_path / "ansible.log").read_text(encoding="utf-8")}
+    assert found(texts, {"the secret": SECRET}) == []

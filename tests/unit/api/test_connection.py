@@ -16,6 +16,10 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
     TransientError,
     error_from_answer,
 )
+from ansible_collections.pve.mobility.plugins.module_utils.argument_spec import (
+    CONNECTION_SPEC,
+    hiding_misplaced_secrets,
+)
 
 
 @pytest.mark.parametrize(
@@ -129,3 +133,10 @@ def test_a_token_without_a_host_is_used_on_a_node_and_refused_elsewhere(monkeypa
 def test_the_url_of_a_dynamic_inventory_is_the_last_api_host(environment, host, monkeypatch):
     monkeypatch.setattr("os.environ", environment)
     assert connection.api_host_of_environment() == host
+
+
+def test_a_token_may_be_named_like_a_secret() -> None:
+    name, secret = "aaaaaaaa-4444-4555-8666-777777777777", "33333333-4444-4555-8666-777777777777"
+    options = {"api_host": ["a"], "api_token_id": f"a@pve!{name}", "api_token_secret": f"{secret}\n"}
+    assert from_options(options).token_name == name
+    assert hiding_misplaced_secrets(CONNECTION_SPEC, options) == CONNECTION_SPEC
