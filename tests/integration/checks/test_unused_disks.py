@@ -160,6 +160,21 @@ def test_a_token_that_cannot_read_the_size_goes_by_what_the_source_holds(used_on
     assert fits or "up to 20 GiB needed for unused0 of 100" in result["msg"]
 
 
+@pytest.mark.parametrize("module", ["drain", "migrate"])
+@pytest.mark.parametrize(("size", "fits"), [("4G", True), ("60G", False)])
+def test_with_ssh_an_inactive_disk_counts_with_its_size_also_if_the_token_cannot_read_that(module, size, fits):
+    old = STORAGES["thin"] | {"content": "images", "size": "100G", "used": "60G"}
+    unused = {"storage": "old", "size": size, "used": "2G"}
+    guests = {100: {"node": "pve1", "memory": "1G", "disk": "old:1G", "unused0": unused, "onboot": 1}}
+    lab = Lab.from_dict({"nodes": ["pve1", "pve2"], "qdevice": True, "storages": {"old": old}, "guests": guests})
+    reboot(lab, "pve1")
+    lab.advance(120)
+    options = {"node": "pve1"} if module == "drain" else {"guest": "100", "target": "pve2"}
+    result = task(lab, module, features=["drain"], **options)
+    assert (vms_on(lab, "pve2") == {100}) == fits
+    assert fits or "accept=space-unsure" in result["msg"]
+
+
 def test_the_disk_of_an_ha_partner_counts_once():
     vm = {"node": "pve1", "memory": "1G", "disk": "ceph:1G", "ha": True}
     guests = {100: vm, 101: vm | {"unused0": {"storage": "old", "size": "8G", "used": "6G"}}}

@@ -148,4 +148,4 @@ def test_the_shell_shows_the_data_of_thin_volumes(start):
     lab = Lab.from_dict({"nodes": ["pve1"], "storages": {"thin": thin}, "guests": {100: guest}})
     root = start(lab).roots["pve1"]
     host = ScriptHost("pve1", lambda script: Output(0, root.sh(script)))
-    assert list_thin_volumes(host, "pve1")["pve/vm-100-disk-0"] // 2**20 == 1024
+    assert list_thin_volumes(host, "pve1")["pve/vm-100-disk-0"].used // 2**20 == 1024
