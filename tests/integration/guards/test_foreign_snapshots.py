@@ -112,3 +112,20 @@ def test_a_replica_that_alone_keeps_them_is_not_deleted():
     assert task(lab, "replication_job", **removal)["failure"]["kind"] == "blocked"
     succeeds(lab, "replication_job", **removal, cleanup="keep")
     assert (holders(lab), lab.get("/cluster/replication")) == (["pve2"], [])
+
+
+@pytest.mark.parametrize("check", [True, False])
+@pytest.mark.parametrize("module", ["move_disk", "guest_layout"])
+def test_nobody_is_asked_about_unknown_snapshots_of_a_cloudinit_drive(module, check):
+    lab = start(None, cloudinit="old", running=False)
+
+    def move(disk):
+        options = {"disk": disk, "storage": "new", "delete": True}
+        if module == "guest_layout":
+            options = {"storage": {disk: "new"}}
+        return task(lab, module, guest="100", shells=False, check=check, **options, **TOKEN)
+
+    result = move("ide2")
+    assert not result.get("failed") and "unknown whether other tools" not in str(result)
+    assert check or lab.get("/nodes/pve1/qemu/100/config")["ide2"].startswith("new:")
+    assert "unknown whether other tools" in str(move("scsi0"))

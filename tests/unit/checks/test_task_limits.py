@@ -23,6 +23,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.running
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.unknown import Unknown
 from ansible_collections.pve.mobility.plugins.module_utils.model.ha.ha_config import HaRule
 from ansible_collections.pve.mobility.plugins.module_utils.model.moves.shutdown import GuestShutdown, Occasion
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage.disk import parse_vm_disk
 
 from .fixtures import expect
 from .made import CT, VM, cluster, move, stopped
@@ -101,4 +102,7 @@ def test_each_rule_that_keeps_guests_apart_is_asked_for_a_twin():
 
 def test_the_snapshots_that_go_with_a_volume_name_their_tools():
     names = ("autosnap_2026-01-01_00:00:00_daily", "mine")
-    expect(check_deleted_dataset(VM, "tank:vm-104-disk-0", names, "keep it"), "block zfs-snapshots-lost")
+    expect(
+        check_deleted_dataset(VM, parse_vm_disk("scsi0", "tank:vm-104-disk-0"), names, "keep it"),
+        "block zfs-snapshots-lost",
+    )
