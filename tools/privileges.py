@@ -20,7 +20,9 @@ _PLUGINS = "ansible_collections.pve.mobility.plugins.module_utils"
 _ABOUT_MODULES = (
     "Without one of these privileges, a module fails with ``permission`` and changes nothing, unless the list says"
     " otherwise. *Unknown* means that the result lists what may be incomplete. ``zfs_info`` and ``upgrade_report`` do"
-    " not use the API."
+    " not use the API. Pausing jobs needs VM.Replicate, which on 8.4 is always Datastore.Allocate on ``/storage``."
+    " Deleting an old cloud-init volume needs Datastore.Allocate on its storage, and VM.Audit on"
+    " ``/vms``."
 )
 _READ = {
     ("``/``", "Sys.Audit"),

@@ -57,3 +57,11 @@ def test_the_refusal_stays_if_something_keeps_the_volume(lab, keeper):
     refusal = fails(lab, "migrate", **HOME, **token)
     assert VOLUME in refusal and not lab.get("/nodes/pve2/tasks", {"typefilter": "qmigrate"})
     assert has_old_volume(lab) and lab.cluster.guest(100).node == "pve2"
+
+
+def test_the_documented_privileges_delete_it(lab):
+    of_migrate = [("/", "Sys.Audit"), ("/vms", "VM.Migrate"), ("/storage", "Datastore.Audit")]
+    succeeds(
+        lab, "migrate", **HOME, privileges=[*of_migrate, ("/vms", "VM.Audit"), ("/storage/tank", "Datastore.Allocate")]
+    )
+    assert is_home(lab)

@@ -131,7 +131,7 @@ def not_synced_finding(facts: MoveFacts, job: ReplicationJob, refusal: Permissio
         severity=Severity.WARN,
         message=f"the replica of {facts.guest.label} on {job.target} was not updated before the migration:"
         f" {refusal.message.rstrip('.')}",
-        remedy="grant the user VM.Replicate on the guest, or set sync_first: false",
+        remedy="grant the missing privilege, or set sync_first: false",
         guest=facts.guest.vmid,
         node=job.target,
         evidence={"job": job.id, "last_sync": job.last_sync},
