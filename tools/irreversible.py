@@ -47,7 +47,7 @@ STEPS = {
     "delete-old-cloudinit": Step(
         what="Delete a VM's old cloud-init volume on its target",
         by="migrate drain upgrade_step guest_layout apply",
-        proof="It has at most 16 MiB, and no guest, recovery or visible snapshot keeps it.",
+        proof="It has at most 16 MiB, and no guest, migration, recovery or visible snapshot keeps it.",
         places=("execution/move/old_cloudinit.py:free_old_cloudinit DELETE",),
     ),
     "cancel": Step(

@@ -24,3 +24,25 @@ def after_failover():
 
 def has_old_volume(lab):
     return lab.cluster.storages.find(VOLUME, "pve1") is not None
+
+
+def in_failback_loop(seconds=900, partner=False):
+    """Return the same cluster some time after that return, with a rule by which HA keeps sending the VM home."""
+    vm = {"node": "pve1", "memory": "1G", "disk": "tank:1G", "cloudinit": "tank", "ha": True, "replicate": ["pve2"]}
+    guests = {100: vm, 101: vm} if partner else {100: vm}
+    resources = [f"vm:{vmid}" for vmid in guests]
+    rules = {"home": {"type": "node-affinity", "resources": resources, "nodes": ["pve1:2", "pve2:1"], "strict": True}}
+    if partner:
+        # HA ignores priorities for partners.
+        rules["home"] |= {"nodes": ["pve1"], "strict": False}
+        rules["pair"] = {"type": "resource-affinity", "resources": resources, "affinity": "positive"}
+    storages = {"tank": {"type": "zfspool", "pool": "tank", "content": "images", "sparse": True}}
+    ha = {"settled": True, "rules": rules}
+    lab = Lab.from_dict({"nodes": ["pve1", "pve2", "pve3"], "storages": storages, "guests": guests, "ha": ha})
+    lab.advance(240)
+    lab.cluster.power_off(lab.cluster.nodes["pve1"])
+    lab.advance(600)
+    lab.cluster.power_on(lab.cluster.nodes["pve1"])
+    lab.advance(seconds)
+    assert lab.cluster.guest(100).node == "pve2" and has_old_volume(lab)
+    return lab

@@ -80,11 +80,13 @@ class VolumeUsers:
     :ivar listings: the names of the volumes that the nodes have, by node and storage ID. Without them, the snapshot is
         believed about the disks that guests lack.
     :ivar mountpoints: the mount points of ZFS datasets, by node and name, where a shell has shown them.
+    :ivar awaits_migration: whether the caller itself waits until the VM that owns a volume does not migrate.
     """
 
     state: ClusterState
     listings: Listings | None = None
     mountpoints: Mapping[tuple[str, str], str] = field(default_factory=dict)
+    awaits_migration: bool = False
 
     def judge(self, volume: SeenVolume) -> VolumeVerdict:
         """Return the first objection to deleting a volume, or that it is unused."""
@@ -257,10 +259,19 @@ class VolumeUsers:
         config = state.config(owner.vmid)
         if config is None or (config.snapshot is not None and config.snapshot_disks is None):
             yield VolumeUse.UNKNOWN, f"the configuration of {owner.label} could not be read"
-        elif config.lock or state.tasks_of(owner.vmid):
+        elif self._is_busy(config):
             yield VolumeUse.UNKNOWN, f"{owner.label} is locked, or has a running task"
         if not state.knows("replication"):
             yield VolumeUse.UNKNOWN, "the replication jobs could not be read"
+
+    def _is_busy(self, config: GuestConfig) -> bool:
+        """Return whether a guest has a lock or a running task for which the caller does not wait."""
+        work = {task.type for task in self.state.tasks_of(config.vmid)}
+        if config.lock:
+            work.add(config.lock)
+        if self.awaits_migration:
+            work -= {"migrate", "qmigrate"}
+        return bool(work)
 
     def _objections_of_unread_nodes(self, volume: SeenVolume, storage: Storage) -> Objections:
         for node in self._unread_nodes:
