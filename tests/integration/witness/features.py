@@ -81,6 +81,8 @@ _WAITING = {
     "recover_node": ([_VM], [_task("recover_node", node="pve1", state="returned")]),
 }
 """For each feature, guests and tasks that have to wait for their replication jobs."""
+_THROUGH_NEWEST_HOST = ("replication_job", "replication_policy")
+"""These write with a copy of their session if the first API host has an older release."""
 
 
 class FeatureRun(Run):
@@ -218,7 +220,10 @@ class Offsite(FeatureRun):
 
 def _waiting(feature, trouble, show):
     guests, tasks = _WAITING[feature]
-    lab = Lab.from_dict(_CLUSTER | {"guests": dict(enumerate(guests, GUEST))})
+    cluster = _CLUSTER | {"guests": dict(enumerate(guests, GUEST))}
+    if feature in _THROUGH_NEWEST_HOST:
+        cluster["nodes"] = {"pve1": {"release": 9.1}, "pve2": {}, "pve3": {}}
+    lab = Lab.from_dict(cluster)
     lab.advance(WARM_UP)
     kind = Return if feature == "recover_node" else Tasks
     return kind(lab, tasks, show, trouble=trouble)

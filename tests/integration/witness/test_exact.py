@@ -100,8 +100,8 @@ PLANTED = {
     "another command on a node": (
         "2/offsite",
         "execution/offsite/restore_guest.py",
-        '["zfs", "send", ',
-        '["zfs", "send", "-c", ',
+        '"name", row["pool"]',
+        '"name,used", row["pool"]',
         "changed: SSH command",
     ),
     "a dropped parameter": (
