@@ -127,7 +127,7 @@ DISK = cluster(VM, LINES).guest_configs[0].disks[0]
 )
 def test_another_copy_is_only_given_up_for_a_proven_replica(fields, is_complete, is_proven):
     replica = replace(Replica(job=job(), evidence=Evidence.LOG, synced_at=5), **fields)
-    assert (replica.complete, replica.proven, replica.age(7)) == (
+    assert (replica.complete, replica.can_replace_another, replica.age(7)) == (
         is_complete,
         is_proven,
         2 if replica.synced_at else None,

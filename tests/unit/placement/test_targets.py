@@ -18,7 +18,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.ex
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.grade import TargetGrade
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.plan import How
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Pinned
-from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.stayers import _claim, choose_stayers
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.stayers import _demand, choose_stayers
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.ways import (
     Means,
     reason_to_stay,
@@ -359,7 +359,7 @@ def test_a_claim_sums_up_its_running_guests_and_only_vms_count_as_lifelines():
     )
     found, rates = search(state, wish(homes=dict.fromkeys((101, 102), "pve3"))), Rates.of(state, Thresholds())
     way = [placed(state, vmid) for vmid in (103, 104)]
-    claim = _claim(found, state.guests, [way], rates)
+    claim = _demand(found, state.guests, [way], rates)
     assert (claim.size, claim.visitors, claim.lifelines, claim.managed) == (10 * GIB, 2, 2, 2)
     assert claim.moving_s == 2 * sum(restart_downtime_s(item.judged.facts, rates) for item in way)
 

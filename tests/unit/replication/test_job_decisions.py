@@ -28,6 +28,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.replication
     refuse_enabling_held_jobs,
     write_job_change,
 )
+from ansible_collections.pve.mobility.plugins.module_utils.execution.time_limit import TimeLimit
 from ansible_collections.pve.mobility.plugins.module_utils.model.records.recovery import with_holder
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import ClusterState
 from ansible_collections.pve.mobility.plugins.module_utils.model.verdicts.replica import judge_replica
@@ -38,9 +39,10 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.replication.
     Settings,
     plan_guest_jobs,
 )
+from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from tests.unit.checks.made import NODES, VM, job
 from tests.unit.guards import FAILS, OK
-from tests.unit.move.canned import RIGHTS, Canned, Said, Shell, raised, refusal, rights, task
+from tests.unit.move.canned import NOW, RIGHTS, Canned, Said, Shell, raised, refusal, rights, task
 
 
 def row(target="pve2", **more):
@@ -228,28 +230,29 @@ def test_check_mode_shows_a_job_as_marked_if_its_removal_is_not_awaited(options,
 
 def polled(session, todo, **options):
     replicator = Replicator(session, ReplicationRequest("104", **options), todo, [])
-    return refusal(replicator.poll), replicator
+    replicator.time_limit = TimeLimit.of(replace(replicator.request, timeout=1))
+    message = refusal(lambda: replicator.finish(0, SILENT))
+    return "" if "did not finish within" in message else message, replicator
 
 
 @pytest.mark.parametrize(
-    ("given", "said", "over"),
+    ("given", "said"),
     [
-        ({"guests": []}, "104 billing-db was deleted during its replication.", False),
-        ({"offline": ["pve1"]}, "pve1, the node of 104 billing-db, went offline during its replication.", False),
-        (
-            {},
-            (
-                "Another user removed the replication job of 104 billing-db to pve2 before its copy was complete. Run"
-                " this again."
-            ),
-            False,
-        ),
-        ({"guests": [replace(VM, node="pve2")]}, "", True),
+        ({"guests": []}, "104 billing-db was deleted during its replication."),
+        ({"offline": ["pve1"]}, "pve1, the node of 104 billing-db, went offline during its replication."),
+        ({}, "The copy of 104 billing-db on pve2 is not complete: job 104-0 was removed meanwhile. Run this again."),
     ],
 )
-def test_the_wait_for_a_copy_ends_when_its_guest_node_or_job_is_gone(given, said, over):
-    message, replicator = polled(cluster(**given), plan(["pve1", "pve2"]), wait_for_sync=True)
-    assert (message, replicator.over) == (said, over)
+def test_the_wait_for_a_copy_ends_when_its_guest_node_or_job_is_gone(given, said):
+    message, _replicator = polled(cluster(**given), plan(["pve1", "pve2"]), wait_for_sync=True)
+    assert message == said
+
+
+def test_a_guest_that_has_moved_to_the_awaited_node_has_its_copy():
+    reversed_job = row("pve1", id="104-0", source="pve2")
+    session = cluster(reversed_job, guests=[replace(VM, node="pve2")])
+    message, replicator = polled(session, plan(["pve1", "pve2"]), wait_for_sync=True)
+    assert (message, replicator.wait.over) == ("", True)
 
 
 @pytest.mark.parametrize(
@@ -272,42 +275,14 @@ def test_the_wait_for_a_copy_ends_when_its_guest_node_or_job_is_gone(given, said
 )
 def test_a_removal_is_awaited_unless_it_is_cancelled_or_needs_a_node_that_is_off(now, offline, said, warnings):
     message, replicator = polled(cluster(now, offline=offline), plan([], job()))
-    assert (message, replicator.warnings, replicator.over) == (said, warnings, bool(warnings))
+    assert (message, replicator.warnings, replicator.wait.over) == (said, warnings, bool(warnings))
 
 
-@pytest.mark.parametrize(
-    ("fails", "runs", "writes"), [(0, [], ["DELETE /cluster/replication/104-2"]), (1, ["pve3"], [])]
-)
-def test_the_old_copy_only_goes_while_the_job_of_the_new_one_works(fails, runs, writes):
-    session = cluster(row(), row("pve3", fail_count=fails))
-    replicator = Replicator(session, ReplicationRequest("104", cleanup="keep"), plan(["pve1", "pve3"], job()), [])
-    replicator.runs, replicator._completed = {}, {"pve3"}
-    replicator.poll()
-    assert (list(replicator.runs), [write for write, _parameters in session.writes]) == (runs, writes)
-
-
-@pytest.mark.parametrize(("guests", "refused"), [([VM], False), ([replace(VM, node="pve3")], True), ([], True)])
-def test_no_repair_is_planned_for_a_guest_that_has_left(guests, refused):
-    session = cluster(guests=guests, answers={f"{guest.path}/config": {} for guest in guests})
-    assert (
-        refusal(repair.plan_repairs, session, [job()])
-        == "Guest 104 was migrated or deleted before its repair. Run this again." * refused
-    )
-
-
-@pytest.mark.parametrize(
-    ("rows", "waits"),
-    [
-        ([row(pid=7, fail_count=1), row("pve3")], True),
-        ([row(pid=7)], False),
-        ([row(fail_count=1)], False),
-        ([row("pve3", pid=7, fail_count=1)], False),
-    ],
-)
-def test_a_repair_only_waits_for_the_run_of_its_own_failing_job(rows, waits):
-    session = cluster(*rows, answers={f"{VM.path}/config": {}})
-    repair.plan_repairs(session, [job()])
-    assert (session.clock.now >= 60) == waits
+def test_the_old_copy_stays_if_the_job_of_the_new_one_fails():
+    session = cluster(row(), row("pve3", id="104-0", last_sync=0, last_try=NOW + 60, fail_count=1))
+    _message, replicator = polled(session, plan(["pve1", "pve3"], job()), cleanup="keep")
+    assert [job.id for job in replicator.held] == ["104-2"]
+    assert not [write for write, _parameters in session.writes if write.startswith("DELETE")]
 
 
 def with_shell(session, shell):

@@ -133,31 +133,33 @@ MARKED = [ROWS[0], ROWS[1] | {"remove_job": "full"}]
 @pytest.mark.parametrize(
     ("options", "answers", "offline", "going", "warnings"),
     [
-        ({}, {}, [], {"104-3": "full"}, 0),
-        ({"cleanup": "force"}, {}, [], {}, 0),
-        ({}, {"/cluster/replication": MARKED}, [], {"104-3": "full"}, 0),
-        ({}, {"/cluster/replication": MARKED}, ["pve3"], {}, 1),
+        ({}, {}, [], ["104-3"], 0),
+        ({"cleanup": "force"}, {}, [], [], 0),
+        ({}, {"/cluster/replication": MARKED}, [], ["104-3"], 0),
+        ({}, {"/cluster/replication": MARKED}, ["pve3"], [], 1),
     ],
 )
 def test_a_removal_is_awaited_from_the_start_unless_it_is_forced_or_cannot_run(
     options, answers, offline, going, warnings
 ):
     found = replicator_of(replicated(answers, offline=offline), nodes=("pve3",), present=False, **options)
-    assert ({name: job.removing for name, job in found.going.items()}, len(found.warnings)) == (going, warnings)
+    assert (list(found.going), len(found.warnings)) == (going, warnings)
 
 
 def test_work_that_is_over_reads_and_shows_nothing():
     session = replicated()
     found = replicator_of(session, **BOTH)
     session.asked.clear()
-    found.poll()
-    assert (found.over, found.rows(), session.asked) == (True, [], [])
+    found.wait.poll()
+    assert (found.wait.over, found.wait.rows(), session.asked) == (True, [], [])
 
 
 @pytest.mark.parametrize(("running", "shown"), [(0, "pve2"), (1, None)])
 def test_only_the_run_of_an_awaited_job_is_shown_with_its_progress(running, shown):
     session = replicated({ON_NODE: [ROWS[running] | {"pid": 7}]})
-    (row,) = replicator_of(session, nodes=("pve2",), single=True, sync_now=True).rows()
+    wait = replicator_of(session, nodes=("pve2",), single=True, sync_now=True).wait
+    wait.poll()
+    (row,) = wait.rows()
     assert (row["target"] if "progress" in row else None) == shown
 
 

@@ -174,25 +174,28 @@ OLD = job("pve4")
 @pytest.mark.parametrize(
     ("jobs", "more", "runs", "going"),
     [
-        ([], {}, [], {}),
-        ([], {"wait_for_sync": True}, ["pve2", "pve3"], {}),
-        ([OLD, job()], {}, ["pve3"], {"104-4": None}),
-        ([OLD, job()], {"wait_for_sync": True}, ["pve2", "pve3"], {"104-4": None}),
-        ([OLD, job(), job("pve3")], {}, ["pve2", "pve3"], {"104-4": None}),
-        ([OLD, job()], {"off": ["pve3"]}, ["pve2"], {"104-4": None}),
-        ([replace(OLD, last_sync=0)], {}, [], {"104-4": "keep"}),
-        ([replace(OLD, last_sync=0)], {"off": ["pve1"]}, [], {}),
+        ([], {}, [], []),
+        ([], {"wait_for_sync": True}, ["pve2", "pve3"], []),
+        ([OLD, job()], {}, ["pve3"], ["104-4"]),
+        ([OLD, job()], {"wait_for_sync": True}, ["pve2", "pve3"], ["104-4"]),
+        ([OLD, job(), job("pve3")], {}, ["pve2", "pve3"], ["104-4"]),
+        ([OLD, job()], {"off": ["pve3"]}, ["pve2"], ["104-4"]),
+        ([replace(OLD, last_sync=0)], {}, [], ["104-4"]),
+        ([replace(OLD, last_sync=0)], {"off": ["pve1"]}, [], []),
     ],
 )
 def test_an_old_copy_waits_for_the_new_jobs_or_else_for_any(jobs, more, runs, going):
     found = waiting(BOTH, *jobs, **more)
-    assert (sorted(found.runs), {name: item.removing for name, item in found.going.items()}) == (runs, going)
+    assert (
+        sorted(found.plan.after[id].target for id in found.runs),
+        [*(item.id for item in found.held), *found.going],
+    ) == (runs, going)
     assert found.session.written.warnings == found.warnings
 
 
 def test_a_new_snapshot_is_asked_of_each_job():
     found = waiting(BOTH, job(last_try=NOW), sync_now=True)
-    assert (awaited_targets(found.plan, found.request), found.runs["pve2"].after, found.runs["pve3"].ask) == (
+    assert (awaited_targets(found.plan, found.request), found.runs["104-2"].after, found.runs["104-0"].ask) == (
         ["pve2", "pve3"],
         NOW,
         True,
@@ -221,7 +224,7 @@ def test_a_new_snapshot_is_asked_of_each_job():
     ],
 )
 def test_a_wait_says_what_it_is_for(found, doing, late):
-    assert found.rows() == [
+    assert found.wait.rows() == [
         {"vmid": 104, "name": "billing-db", "state": "running", "source": "pve1", "kind": "replication", "doing": doing}
     ]
-    assert found.timeout_error().message == f"{late} Run this again to wait for it, or raise timeout."
+    assert found._timeout_error().message == f"{late} Run this again to wait for it, or raise timeout."

@@ -273,7 +273,7 @@ class TwoHosts(CannedSession):
         self.eight = CannedSession({"/version": EIGHT, "/access/roles": MONITORING} | of_eight)
         self.eight.connection = replace(self.connection, hosts=("eight",))
 
-    def to(self, connection):
+    def copy(self, connection):
         return self.eight
 
 

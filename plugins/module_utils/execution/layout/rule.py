@@ -49,6 +49,7 @@ class GuestRule:
     has_jobs: bool = False
     has_changed: bool = False
     _arrived: set[str] = field(default_factory=set)
+    _stand_ins: set[str] = field(default_factory=set)
 
     def take_step(self, step: LayoutStep) -> None:
         """Write the rule that a step has planned.
@@ -76,8 +77,19 @@ class GuestRule:
             coming.update(step.nodes if step.action in (Operation.REPLICATE, Operation.MOVE_DISKS) else ())
         rule = our_rules(plan.state.ha_rules).get(plan.guest.sid)
         lacking = {node for node in coming if node not in plan.replicas or plan.replicas[node].missing}
-        if rule is not None and replicated_disks(plan.state, plan.guest.vmid) and not lacking.isdisjoint(rule.nodes):
+        if not lacking or not replicated_disks(plan.state, plan.guest.vmid):
+            return
+        if rule is not None and not lacking.isdisjoint(rule.nodes):
             self._narrow(staying=rule.nodes.keys() - lacking)
+        elif rule is None and not plan.replicas and plan.steps[0].action is Operation.MOVE_DISKS:
+            self._narrow(staying=())
+
+    def before_removal(self, going: Collection[str]) -> None:
+        """Take out the replicas that have only stood in for a wanted one."""
+        if not self._stand_ins.isdisjoint(going):
+            rule = our_rules(read_ha(self.session).rules).get(self.plan.guest.sid)
+            if rule is not None and not rule.nodes.keys().isdisjoint(going):
+                self.take_step(LayoutStep(Operation.SET_RULE, tuple(rule.nodes.keys() - set(going))))
 
     def on_arrival(self, disk: Disk) -> None:
         """Keep the guest on its node, if replicas have yet to get this disk."""
@@ -91,7 +103,7 @@ class GuestRule:
         self._arrived.add(disk.volid)
 
     def on_copy(self) -> None:
-        """Give a rule that waits for copies the nodes that have got theirs."""
+        """Give a rule that waits for copies the nodes that have got theirs. A replica that is to go may stand in."""
         if not self._may_follow:
             return
         with ignoring(MobilityError):
@@ -130,10 +142,14 @@ class GuestRule:
 
     def _widen(self, rule: HaRule, ha: HaSettings) -> None:
         guest, layout = self._read_guest(), self.plan.layout
-        allowed = {*rule.usual_nodes, *(layout.holders if layout.names_replicas else ())}
-        jobs = [job for job in read.replication_jobs(self.session, guest) if job.target in allowed and not job.removing]
+        jobs = [job for job in read.replication_jobs(self.session, guest) if not job.removing]
+        wanted = {*rule.usual_nodes, *(layout.holders if layout.names_replicas else ())}
+        copies = Copies.of(guest.node, jobs, jobs, rule=rule)
+        if not layout.names_replicas or not wanted.isdisjoint(copies.complete):
+            jobs = [job for job in jobs if job.target in wanted]
         nodes, _may_go, comment = plan_failover(Copies.of(guest.node, jobs, jobs, rule=rule), rule, self._can_start)
         if nodes.difference(rule.nodes):
+            self._stand_ins |= nodes - wanted
             self._write(self._change(guest, ha, WantedRule(guest.node, nodes, comment)), ha)
 
     def _can_start(self, node: str) -> bool:
