@@ -239,7 +239,10 @@ def polled(session, todo, **options):
     ("given", "said"),
     [
         ({"guests": []}, "104 billing-db was deleted during its replication."),
-        ({"offline": ["pve1"]}, "pve1, the node of 104 billing-db, went offline during its replication."),
+        (
+            {"offline": ["pve1"], "answers": {"/cluster/replication": [row(id="104-0")]}},
+            "pve1, the node of 104 billing-db, went offline during its replication.",
+        ),
         ({}, "The copy of 104 billing-db on pve2 is not complete: job 104-0 was removed meanwhile. Run this again."),
     ],
 )
