@@ -33,6 +33,7 @@ def remember_replicas(run: UpgradeRun) -> None:
         if guest.node != home and guest.vmid in targets:
             nodes = sorted(guest.node if target == home else target for target in targets[guest.vmid])
             places = noted.get(guest.vmid) or ReplicaPlaces(guest.vmid, tuple(nodes))
+            places = places.with_replicas(set(targets[guest.vmid]) - {home})
             noted[guest.vmid] = places.with_visit(guest.node)
     if tuple(noted.values()) != run.progress.replicas:
         run.progress.replicas = tuple(noted.values())

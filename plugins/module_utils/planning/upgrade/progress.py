@@ -139,11 +139,16 @@ class UpgradeChoices:
 
 @dataclass(frozen=True, slots=True)
 class ReplicaPlaces:
-    """The nodes that had a guest's replicas when it left its home, and the other nodes on which it has been since."""
+    """The nodes on which a guest's replicas belong, and the other nodes on which it has been since it left home."""
 
     vmid: int
     nodes: tuple[str, ...]
     visited: tuple[str, ...] = ()
+
+    def with_replicas(self, targets: set[str]) -> ReplicaPlaces:
+        """Add the replicas that somebody has made meanwhile. A migration only leaves one where the guest has been."""
+        added = targets.difference(self.visited)
+        return replace(self, nodes=tuple(sorted(added.union(self.nodes))))
 
     def with_visit(self, node: str) -> ReplicaPlaces:
         return self if node in (*self.nodes, *self.visited) else replace(self, visited=(*self.visited, node))
