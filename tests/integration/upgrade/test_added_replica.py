@@ -31,25 +31,29 @@ def targets(lab):
     return sorted(job["target"] for job in lab.get("/cluster/replication"))
 
 
+def was_on(lab, node):
+    return any(task.type == "vzmigrate" for task in lab.cluster.tasks.of_node(node))
+
+
 @pytest.mark.parametrize(
-    ("round_of", "added"),
+    ("is_due", "added"),
     [
-        pytest.param("pve1", "pve3", id="when-it-has-just-left"),
-        pytest.param("pve4", "pve3", id="on-the-node-of-its-detour"),
-        pytest.param("pve2", "pve4", id="during-its-detour"),
+        pytest.param(lambda lab, step: step == ("start_installation", "pve1"), "pve3", id="just-left"),
+        pytest.param(lambda lab, step: step == ("start_installation", "pve4"), "pve3", id="ahead-of-its-detour"),
+        pytest.param(lambda lab, step: step == ("start_installation", "pve2"), "pve4", id="during-its-detour"),
+        pytest.param(lambda lab, step: was_on(lab, "pve3") and places(lab) == {100: "pve1"}, "pve4", id="just-home"),
     ],
 )
-def test_the_guest_ends_with_both_replicas(round_of, added):
-    lab = cluster()
+def test_the_guest_ends_with_both_replicas(is_due, added):
+    lab, steps, pending = cluster(), [None], [added]
 
-    def add_replica(step, node):
-        if (step, node) == ("start_installation", round_of):
-            lab.post("/cluster/replication", {"id": "100-7", "type": "local", "target": added})
+    def add_replica():
+        if pending and is_due(lab, steps[-1]):
+            lab.post("/cluster/replication", {"id": "100-7", "type": "local", "target": pending.pop()})
             lab.advance(120)
 
-    with scratch(), connected(lab):
-        Job(lab, before_step=add_replica, order=ORDER, homing="end", restart_only=True).succeed()
-    assert lab.get("/nodes/pve3/tasks", {"vmid": 100, "typefilter": "vzmigrate"})
-    assert places(lab) == {100: "pve1"}
+    with scratch(), connected(lab, add_replica):
+        Job(lab, before_step=lambda *step: steps.append(step), order=ORDER, homing="end", restart_only=True).succeed()
+    assert was_on(lab, "pve3") and places(lab) == {100: "pve1"}
     assert targets(lab) == ["pve2", added]
     assert all(lab.cluster.storages.find("tank:subvol-100-disk-0", node) for node in targets(lab))
