@@ -1,6 +1,9 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What the batches of one play remember of each other, so that together they act as one upgrade."""
+"""What the batches of one play remember of each other, so that together they act as one upgrade.
+
+Each batch of ``serial`` is an upgrade with its own record. What they hand on ends with the run of Ansible.
+"""
 
 from __future__ import annotations
 

@@ -3,7 +3,8 @@
 """Drives all work that takes time: poll, show the progress, pause, and poll again.
 
 What moves in the cluster does not need this process. So a cluster that does not answer for a while ends nothing here,
-and work that is still running at the deadline continues.
+and work that is still running at the deadline continues. What starts next is decided by each kind of work. Retries and
+some short waits do not use this loop.
 """
 
 from __future__ import annotations

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The closing look: the one reading of the cluster with which a run ends, after success or failure.
 
+A guest can fail minutes after a good move. What could not be read is unknown, and never counts as good.
+
 Requests: 1 for the time and 1 for the list of guests. Its status lags by ten seconds, so 1 more for the VMs and 1 for
 the containers of each node that has guests of the run. 1 for each node to which HA has moved VMs live.
 """

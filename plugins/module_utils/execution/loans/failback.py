@@ -1,6 +1,10 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Borrows the failback of HA-managed guests, so that HA leaves them on a node that their rule does not prefer."""
+"""Borrows the failback of HA-managed guests, so that HA leaves them on a node that their rule does not prefer.
+
+A running guest is never taken away from HA instead: a node without active HA services has no watchdog, so the guest
+could run twice.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Lets a node shut its guests down and reboot, as one step that needs no controller.
 
+The controller may be one of these guests, or reach the node through one.
+
 The step is a script in a transient unit of systemd, which the reboot removes. If a guest does not shut down, the node
 starts the others again instead of rebooting.
 """

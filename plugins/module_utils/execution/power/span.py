@@ -1,6 +1,9 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The time for which a guest is off: from the debt and the shutdown to the start and the boot."""
+"""The time for which a guest is off: from the debt and the shutdown to the start and the boot.
+
+After any failure, the guest is started where it is, even if the run has timed out.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,9 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Gathers the evidence by which migrations are planned and judged, for every command."""
+"""Gathers the evidence by which migrations are planned and judged, for every command.
+
+A command adds no evidence or finding of its own, so ``preflight``, check mode and the run agree.
+"""
 
 from __future__ import annotations
 

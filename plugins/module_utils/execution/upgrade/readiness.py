@@ -1,6 +1,9 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Asks whether nodes may be away and whether they are back, and waits for temporary obstacles to end."""
+"""Asks whether nodes may be away and whether they are back, and waits for temporary obstacles to end.
+
+Corosync knows the votes, and Ceph whether a host may stop. A rule of our own only blocks what is certain to fail.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,9 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Finds the guests that a simulated upgrade leaves worse off than a plain reboot. They had better not leave."""
+"""Finds the guests that a simulated upgrade leaves worse off than a plain reboot. They had better not leave.
+
+A plain reboot is what people do without us, so no guest may be down for longer.
+"""
 
 from __future__ import annotations
 
