@@ -44,8 +44,8 @@ def actions(result):
 def test_an_ha_guest_leaves_ceph_changes_its_replica_and_goes_back():
     lab = cluster(ON_CEPH)
     plan = succeeds(lab, "guest_layout", check=True, **TO_ZFS, **TOKEN)
-    assert actions(plan) == ["migrate", "set_rule", "move_disks", "replicate", "set_rule"]
-    assert [bool(step["no_failover_s"]) for step in plan["steps"]] == [False, False, True, True, False]
+    assert actions(plan) == ["migrate", "move_disks", "set_rule", "replicate", "set_rule"]
+    assert [bool(step["no_failover_s"]) for step in plan["steps"]] == [False, False, False, True, False]
     result = succeeds(lab, "guest_layout", **TO_ZFS, **TOKEN)
     assert (result["steps"], result["diff"]) == (plan["steps"], plan["diff"])
     assert not result["warnings"] and rule_nodes(lab) == {"pve2": 0, "pve3": 0}
@@ -131,7 +131,7 @@ def test_the_rule_follows_a_guest_that_ha_ignores_for_now():
 def test_no_guest_changes_during_a_drain():
     lab = cluster(ON_CEPH)
     succeeds(lab, "drain", node="pve3")
-    assert "not changed until this work is finished" in fails(lab, "guest_layout", guest="db", node="pve2")
+    assert "not changed until other work is finished" in fails(lab, "guest_layout", guest="db", node="pve2")
     assert not succeeds(lab, "guest_layout", guest="db", node="pve1")["changed"]
 
 

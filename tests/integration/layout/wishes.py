@@ -223,7 +223,7 @@ def judge(case, tries_failover=True, tell=lambda _text: None):
             wrong.append("the guest was without its rule")
         if rule_nodes(lab, 101) != rule_of_other:
             wrong.append("the rule of another guest has changed")
-        wrong += _named_in_vain(case, lab, had_rule)
+        wrong += _named_in_vain(case, lab, had_rule, result["warnings"])
         again = case.run(lab)
         if again["changed"] or again.get("failed"):
             wrong.append(f"a second run is not ok: {again.get('msg', again.get('steps'))}")
@@ -232,11 +232,18 @@ def judge(case, tries_failover=True, tell=lambda _text: None):
     return "changed" if result["changed"] else "ok", wrong
 
 
-def _named_in_vain(case, lab, had_rule):
-    """Yield the nodes that the guest's rule has gained, although the guest cannot start there."""
+def _named_in_vain(case, lab, had_rule, warnings):
+    """Yield the nodes that the guest's rule has gained, although the guest cannot start there.
+
+    If it can start on no replica, one has to be named for the sake of migrations, with a warning.
+    """
     has_left_storage = "side" in case.cluster["storages"] and "storage" in case.wish
     if case.able and not has_left_storage:
         gained = (rule_nodes(lab) or {}).keys() - (had_rule or {}).keys()
+        if {job["target"] for job in lab.get("/cluster/replication") if int(job["guest"]) == GUEST}.isdisjoint(
+            case.able
+        ):
+            gained = {name for name in gained if not any(f"names {name} for lack of" in text for text in warnings)}
         yield from (f"its rule now names {name}, where it cannot start" for name in sorted(gained - {*case.able}))
 
 

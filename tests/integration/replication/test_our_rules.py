@@ -227,14 +227,15 @@ def test_a_first_rule_names_the_node_that_has_just_failed_and_no_empty_one(way, 
     assert runs_after_failure(lab, 100, "pve4")
 
 
-def test_a_failed_node_on_which_the_guest_could_not_start_is_no_failover():
+def test_a_failed_node_on_which_the_guest_could_not_start_is_warned_of():
     nfs = {"type": "nfs", "server": "10.0.0.5", "export": "/pve", "content": "images", "nodes": ["pve2", "pve3"]}
     storages = {"tank": {"type": "zfspool", "pool": "tank"}, "nfs": nfs}
     lab = cluster({100: VM | {"replicate": ["pve2"]}}, storages=storages)
     assert runs_after_failure(lab, 100, "pve2")
     lab.post("/nodes/pve2/qemu/100/config", {"scsi1": "nfs:1"}, node="pve2")
     lab.advance(10)
-    assert "HA cannot recover 100" in ask(lab, "replication_policy", THREE[:2], nights=1)["msg"]
+    warnings = ask(lab, "replication_policy", THREE[:2], nights=1)["warnings"]
+    assert any("names pve1 for lack of a better replica, but HA cannot start it there" in text for text in warnings)
 
 
 def test_a_users_rule_that_allows_an_empty_node_is_also_named_after_a_failover():

@@ -32,6 +32,9 @@ from tests.integration.storage.replicated_case import (
     watch,
 )
 
+PAUSED_UNDER_HA = VM | {"ha": True, "disks": {"scsi0": "tank:100G", "scsi1": "tank:2G"}}
+"""Its second move is too short to wait for a copy before it."""
+
 
 @pytest.fixture(autouse=True)
 def _controller(monkeypatch):
@@ -206,7 +209,7 @@ def test_status_names_the_job_of_a_killed_task_with_a_command_that_works():
 )
 @pytest.mark.many_cases
 def test_the_next_task_gives_the_job_back(module, options):
-    lab = killed_between_the_disks(VM | {"ha": True}, ha={"settled": True})
+    lab = killed_between_the_disks(PAUSED_UNDER_HA, ha={"settled": True})
     lab.advance(600)
     assert succeeds(lab, module, check=True, **options)["changed"]
     assert is_paused(lab)
@@ -265,7 +268,7 @@ def test_the_job_stays_paused_while_a_move_outlasts_its_task():
 
 
 def test_a_job_is_not_enabled_over_the_newer_data_of_a_failed_node():
-    lab = start(VM | {"ha": True}, ha={"settled": True, "master": "pve3"})
+    lab = start(PAUSED_UNDER_HA, ha={"settled": True, "master": "pve3"})
     kill(lab, lambda: move(lab, bwlimit="50M"), lambda _method, _path: is_paused(lab))
     lab.cluster.power_off(lab.cluster.nodes["pve1"])
     lab.advance(400)

@@ -31,7 +31,7 @@ from .read import guest_of
 
 POLL = 5.0
 """Seconds between polls. Runs start at full minutes, so polling more often is useless."""
-_NODES_FRESH_S = 30.0
+_NODES_FRESH_S = 15.0
 """Seconds after which the nodes are looked at again. A run to a dead target can take a quarter of an hour to fail."""
 
 

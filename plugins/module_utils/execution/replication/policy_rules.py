@@ -19,7 +19,7 @@ from ...planning.replication.failover import Copies, plan_failover
 from ...planning.replication.ha_rules import HaJudgement, plan_replica_ha_rules
 from ...planning.replication.replica_set import GuestPlan
 from ..snapshot.collect import start_obstacles
-from .ha_rules import HaSettings, read_ha, write_rules
+from .ha_rules import HaSettings, delete_interim_group, read_ha, write_rules
 
 
 @dataclass
@@ -84,6 +84,11 @@ class PolicyRules:
         if self.creates and (written := write_rules(self.session, self._judge(plans, self._now, {}), self._now)):
             self._now = read_ha(self.session)
             in_use = {rule.id for rule in self._now.rules if rule.sids}
+            emptied = {rule.id for rule in self._now.rules} - in_use - {rule.id for rule in self.start.rules}
+            if interim := sorted(emptied.intersection(self.made)):
+                for name in interim:
+                    delete_interim_group(self.session, name)
+                self._now = read_ha(self.session)
             self.made = [name for name in dict.fromkeys([*self.made, *written]) if name in in_use]
 
     def compared_with_start(self, plans: Iterable[GuestPlan], foreseen: Mapping[int, Collection[str]]) -> HaJudgement:
