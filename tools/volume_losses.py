@@ -90,6 +90,7 @@ SPARED = {
         "execution/remote/belongings.py:_leave_ha",
         "execution/remote/belongings.py:_leave_pool",
         "execution/replication/ha_rules.py:_write_groups",
+        "execution/replication/ha_rules.py:delete_interim_group",
         "execution/replication/ha_rules.py:_try_to_put_in",
         "execution/replication/ha_rules.py:_try_to_take_out",
         "execution/storage/zfs_storage.py:_write",

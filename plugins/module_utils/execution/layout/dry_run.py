@@ -53,7 +53,7 @@ from ...planning.layout.rule import change_of_rule
 from ...planning.layout.steps import LayoutStep, Operation
 from ...planning.layout.wish import is_of_user, users_replicas
 from ...planning.placement.cost import Cost, expected_cost
-from ...planning.replication.ha_rules import HaJudgement, WantedRule, rules_after
+from ...planning.replication.ha_rules import HaJudgement, RuleWish, rules_after
 from ...planning.replication.replica_set import plan_guest_jobs
 from ...planning.replication.risks import wrong_choices_by_rules
 from ...work.claims import ReplicaClaim
@@ -356,7 +356,7 @@ class DryRun:
         partners = partners_of(state, state.guests, guest)
         change = change_of_rule(
             guest,
-            WantedRule(guest.node, frozenset(step.nodes)),
+            RuleWish(guest.node, frozenset(step.nodes)),
             state.ha_rules,
             {item.sid: state.jobs_of(item.vmid) for item in partners},
             self.plan.layout.node,

@@ -26,7 +26,7 @@ from ...planning.layout.rule import change_of_rule
 from ...planning.layout.steps import LayoutStep, Operation
 from ...planning.layout.wish import node_rule_of
 from ...planning.replication.failover import Copies, comment_of_rule, plan_failover
-from ...planning.replication.ha_rules import HaJudgement, WantedRule
+from ...planning.replication.ha_rules import HaJudgement, RuleWish
 from ..locate import find_guest, read_resources
 from ..move.in_progress import find_move
 from ..replication.ha_rules import HaSettings, read_ha, write_rules
@@ -138,7 +138,7 @@ class GuestRule:
         copying = {*self.plan.layout.holders, *self.plan.replicas}
         awaited = copying.intersection(rule.usual_nodes) - nodes if rule is not None else ()
         comment = comment_of_rule(rule, nodes, copying, self._read_time(), awaited)
-        self._write(self._change(guest, ha, WantedRule(guest.node, nodes, comment)), ha)
+        self._write(self._change(guest, ha, RuleWish(guest.node, nodes, comment)), ha)
 
     def _widen(self, rule: HaRule, ha: HaSettings) -> None:
         guest, layout = self._read_guest(), self.plan.layout
@@ -150,7 +150,7 @@ class GuestRule:
         nodes, _may_go, comment = plan_failover(Copies.of(guest.node, jobs, jobs, rule=rule), rule, self._can_start)
         if nodes.difference(rule.nodes):
             self._stand_ins |= nodes - wanted
-            self._write(self._change(guest, ha, WantedRule(guest.node, nodes, comment)), ha)
+            self._write(self._change(guest, ha, RuleWish(guest.node, nodes, comment)), ha)
 
     def _can_start(self, node: str) -> bool:
         return not why_no_start(self.plan.state, self.plan.guest.vmid, node, ())
@@ -164,9 +164,9 @@ class GuestRule:
         if rule is not None and not rule.nodes.keys().isdisjoint(step.awaited):
             since = self._read_time()
         comment = comment_of_rule(rule, step.nodes, holders, since, step.awaited)
-        return self._change(guest, ha, WantedRule(guest.node, frozenset(step.nodes), comment))
+        return self._change(guest, ha, RuleWish(guest.node, frozenset(step.nodes), comment))
 
-    def _change(self, guest: Guest, ha: HaSettings, wanted: WantedRule) -> HaJudgement:
+    def _change(self, guest: Guest, ha: HaSettings, wanted: RuleWish) -> HaJudgement:
         partners = partners_of(self.plan.state, self.plan.seen.guests, guest)
         jobs = read.replication_on(self.session, guest.node) if partners else ()
         of_partners = {item.sid: [job for job in jobs if job.guest == item.vmid] for item in partners}

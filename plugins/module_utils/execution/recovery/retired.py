@@ -57,9 +57,7 @@ def retire_node(run: Recovery) -> None:
     for job in removed:
         holds.change_job(run, job, None)
     if not run.check:
-        marked = {job.id for job in read.replication_jobs(session) if job.removing and job.target == node}
-        JobWait(session, marked, lambda job: not job.removing).finish(TimeLimit(REMOVAL_S), run)
-        run.state = replace(run.state, replication_jobs=read.replication_jobs(session))
+        _await_removals(run)
     jobs = [job for guest in run.state.guests if guest.node != node for job in holds.jobs_of(run, guest)]
     copies = {(job.guest, job.target) for job in jobs}
     run.save(
@@ -92,6 +90,12 @@ def retire_node(run: Recovery) -> None:
         result.warnings.append(warning)
     if removed:
         result.notes.append(f"If the rules of the role replication name {node}, change them too.")
+
+
+def _await_removals(run: Recovery) -> None:
+    marked = {job.id for job in read.replication_jobs(run.session) if job.removing and job.target == run.node}
+    JobWait(run.session, marked, lambda job: not job.removing).finish(TimeLimit(REMOVAL_S), run)
+    run.state = replace(run.state, replication_jobs=read.replication_jobs(run.session))
 
 
 def _leftover_files(run: Recovery) -> Iterator[tuple[str, str]]:

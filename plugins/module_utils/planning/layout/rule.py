@@ -9,12 +9,12 @@ from collections.abc import Collection, Mapping
 from ...model.cluster.resources import Guest
 from ...model.ha.ha_config import HaRule, our_rules
 from ...model.replication.jobs import ReplicationJob
-from ..replication.ha_rules import HaJudgement, WantedRule, propose_rules
+from ..replication.ha_rules import HaJudgement, RuleWish, propose_rules
 
 
 def change_of_rule(
     guest: Guest,
-    wanted: WantedRule,
+    wanted: RuleWish,
     rules: Collection[HaRule],
     partners: Mapping[str, Collection[ReplicationJob]],
     goal: str,
