@@ -68,6 +68,8 @@ SCENES = {
     "layout-moved": ("to-zfs.yml", "/move_disk"),
     "layout-copying": ("to-zfs.yml", "/cluster/replication"),
     "layout-migrating": ("to-pve3.yml", "/cluster/replication"),
+    "pools-paused": ("to-fast.yml", "/move_disk .*/move_disk"),
+    "pools-exported": ("pve.mobility.export -e layouts={folder}/exported.yml", None),
 }
 """The arguments of ansible-playbook, and after which writes to the API it is killed (see ``_written``)."""
 CLUSTERS = {
@@ -76,6 +78,7 @@ CLUSTERS = {
     "balanced": HERE / "balanced.yml",
     "pages": HERE / "pages.yml",
     "layout": HERE / "layouts.yml",
+    "pools": HERE / "pools.yml",
     "remote": "two-clusters",
     "auto": CHECKOUT / "docs" / "labs" / "installer.yml",
     **dict.fromkeys(("exported", "offsite", "apply"), HERE / "drifted.yml"),
@@ -92,6 +95,10 @@ replication_rules:
     "to-zfs.yml": """
 - hosts: localhost
   tasks: [pve.mobility.guest_layout: {guest: web, storage: tank, replicas: [pve2]}]
+""",
+    "to-fast.yml": """
+- hosts: localhost
+  tasks: [pve.mobility.guest_layout: {guest: web, storage: fast}]
 """,
     "to-pve3.yml": """
 - hosts: localhost

@@ -22,7 +22,14 @@ def releases_with(scene: str) -> list[str]:
 
 WITH_RECORD = releases_with("recovery-finished")
 """Those that keep a record in the cluster. They also recover nodes, and move guests between clusters."""
-RECORD_FORMATS = dict.fromkeys(WITH_RECORD, 4) | {"308d03b2": 1, "1.0.0": 2, "1.1.0": 3, "2.0.0": 11, "2.1.0": 11}
+RECORD_FORMATS = dict.fromkeys(WITH_RECORD, 4) | {
+    "308d03b2": 1,
+    "1.0.0": 2,
+    "1.1.0": 3,
+    "2.0.0": 11,
+    "2.1.0": 11,
+    "2.2.0": 11,
+}
 WITH_CLUSTER_FILE = releases_with("exported")
 """Those that export and apply cluster files, and note their offsite jobs."""
 FOLDER = "@FOLDER@"

@@ -23,6 +23,7 @@ COMMITS = {
     "1.12.0": "6a8ef909",
     "2.0.0": "1f95064b",
     "2.1.0": "dc07c396",
+    "2.2.0": "042d2cfb",
 }
 LAST = list(COMMITS)[-1]
 KEPT = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "pve.mobility/witness")

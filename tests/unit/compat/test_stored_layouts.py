@@ -3,6 +3,7 @@
 """A ``guest_layout`` that a release has begun is finished."""
 
 import pytest
+import yaml
 
 from tests.helpers.by_token import succeeds
 from tests.helpers.recovery_case import kill, running
@@ -36,3 +37,21 @@ def test_the_job_that_only_served_a_migration_goes(release, tmp_path):
     lab.advance(300)
     succeeds(lab, "guest_layout", guest="db", node="pve3")
     assert (101, "pve3") in running(lab) and jobs(lab, 101) == [("pve2", None)]
+
+
+@pytest.mark.parametrize("release", releases_with("pools-paused"))
+def test_a_paused_job_and_the_rule_come_back(release, tmp_path):
+    lab = unpack(release, "pools-paused", tmp_path)
+    assert lab.get("/cluster/replication/100-0")["disable"]
+    succeeds(lab, "guest_layout", guest="web", storage="fast")
+    assert not lab.get("/cluster/replication/100-0").get("disable") and not succeeds(lab, "status_info")["left_behind"]
+    assert (100, "pve2") in running(kill(lab, seconds=600))
+
+
+@pytest.mark.parametrize("release", releases_with("pools-exported"))
+def test_exported_layouts_match_their_cluster_and_show_drift(release, tmp_path):
+    lab = unpack(release, "pools-exported", tmp_path)
+    (layouts,) = yaml.safe_load((tmp_path / "exported.yml").read_text(encoding="utf-8")).values()
+    assert not succeeds(lab, "guest_layout", layouts=layouts)["changed"]
+    succeeds(lab, "migrate", guest="web", target="pve2")
+    assert succeeds(lab, "guest_layout", layouts=layouts)["changed"] and (100, "pve1") in running(lab)
