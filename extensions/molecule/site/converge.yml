@@ -4,13 +4,6 @@
 - name: Nodes of the lab
   ansible.builtin.import_playbook: ../shared/nodes.yml
 
-- name: The example, with the addresses, the CA and the secret of the lab
-  ansible.builtin.import_playbook: ../../../docs/examples/site/site.yml
-  vars:
-    pve_api_host: "{{ hostvars.cluster.lab.hosts }}"
-    pve_ca_path: "{{ hostvars.cluster.lab.ca }}"
-    vault_pve_token_secret: "{{ lookup('ansible.builtin.file', (hostvars.cluster.lab_info | dirname) ~ '/mobility.secret') }}"
-    pve_layouts:
-      web: {node: pve1, storage: tank, replicas: [pve2], rate: 100}
-      db: {node: pve2, storage: tank, replicas: [pve3], rate: 100, allow_stop: true}
-      build: {node: pve3, storage: local-lvm, replicas: []}
+- name: The run after a merge
+  ansible.builtin.import_playbook: example.yml
+  vars: {site_allow_stop: true}

@@ -1,6 +1,13 @@
 ---
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
+- name: Nodes of the lab
+  ansible.builtin.import_playbook: ../shared/nodes.yml
+
+- name: The night finds no drift from cluster.yml and guests.yml
+  ansible.builtin.import_playbook: example.yml
+  vars: {site_fail_on_drift: true}
+
 - name: Look at the cluster
   hosts: cluster
   gather_facts: false

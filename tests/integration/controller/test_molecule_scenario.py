@@ -50,16 +50,16 @@ def molecule_test(tmp_path, environment):
 
 
 @pytest.mark.long
-def test_the_play_of_the_manual_converges_in_a_project_of_the_user(tmp_path):
-    page = (
-        (CHECKOUT / "docs/docsite/rst/rehearsal.rst").read_text().partition("Test your own play with Molecule\n--")[2]
-    )
-    converge, variables = map(dedent, re.findall(r"code-block:: yaml\n\n((?:    .*\n)+)", page)[:2])
+def test_the_play_of_the_comment_converges_in_a_project_of_the_user(tmp_path):
     file, lab = tmp_path / "cluster.yml", tmp_path / "lab.yml"
-    file.write_text(variables)
+    file.write_text(
+        "zfs_storage_standard: {tank: {pool: tank/vm, sparse: true}}\nmigration_network_network: 10.10.0.0/24\n"
+    )
     lab.write_text(yaml.safe_dump(yaml.safe_load((CHECKOUT / "docs/labs/drifted.yml").read_text()) | WITHOUT_TANK))
     assert main(["scenario", f"--cluster={lab}", f"--file={file}", f"--folder={tmp_path}/molecule"]) == 0
-    (tmp_path / "molecule/default/converge.yml").write_text(converge)
+    converge = tmp_path / "molecule/default/converge.yml"
+    own = yaml.safe_load("".join(re.findall(r"^# ([- ] .*\n)", converge.read_text(), re.MULTILINE)))
+    converge.write_text(yaml.safe_dump([own[0] | {"vars": {"zfs_storage_create_datasets": True}}]))
     said = molecule_test(tmp_path, dict(os.environ))
     assert len(re.findall(r"TASK .* : Create the dataset", said)) == 2
     assert said.count("datacenter.cfg after:") == 1
@@ -68,17 +68,21 @@ def test_the_play_of_the_manual_converges_in_a_project_of_the_user(tmp_path):
 @pytest.mark.long
 def test_the_example_runs_for_its_guests_with_its_own_inventory(tmp_path):
     page = (CHECKOUT / "docs/docsite/rst/rehearsal.rst").read_text().partition("your inventory\n--")[2]
-    arguments, converge = map(dedent, re.findall(r"code-block:: yaml\n\n((?:    .*\n)+)", page))
+    arguments, verify = map(dedent, re.findall(r"code-block:: yaml\n\n((?:    .*\n)+)", page))
     shutil.copytree(CHECKOUT / "docs/examples/site", tmp_path, dirs_exist_ok=True)
-    *_others, example = yaml.safe_load((CHECKOUT / "extensions/molecule/site/converge.yml").read_text())
-    (tmp_path / "group_vars/all/guests.yml").write_text(yaml.safe_dump({"pve_layouts": example["vars"]["pve_layouts"]}))
+    (example,) = yaml.safe_load((CHECKOUT / "extensions/molecule/site/example.yml").read_text())
+    layouts = example["vars"]["pve_layouts"]
+    layouts["db"]["allow_stop"] = True
+    (tmp_path / "group_vars/all/guests.yml").write_text(yaml.safe_dump({"pve_layouts": layouts}))
     lab, file = CHECKOUT / "extensions/molecule/site/lab/cluster.yml", tmp_path / "group_vars/all/cluster.yml"
     assert main(["scenario", f"--cluster={lab}", f"--file={file}", f"--folder={tmp_path}/molecule"]) == 0
     settings = tmp_path / "molecule/default/molecule.yml"
     settings.write_text(re.sub(r"( +)- --inventory.*\n", lambda line: indent(arguments, line[1]), settings.read_text()))
-    (tmp_path / "molecule/default/converge.yml").write_text(converge)
+    (tmp_path / "molecule/default/converge.yml").write_text("".join(verify.splitlines(keepends=True)[:-1]))
+    (tmp_path / "molecule/default/verify.yml").write_text(verify)
     said = molecule_test(tmp_path, dict(os.environ))
     assert said.count("In all: 3 guests") == 1, said
+    assert said.count("TASK [Give each guest its node") == 3, said
 
 
 @pytest.mark.long

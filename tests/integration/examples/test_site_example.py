@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The example of a team's repository does no harm when it runs every night. Molecule tests its usual run."""
+"""The example of a team's repository does no harm, and its night only checks. Molecule tests its usual run."""
 
 import re
 import shutil
@@ -16,6 +16,9 @@ from tools.area import CHECKOUT
 pytestmark = [pytest.mark.long, pytest.mark.own_lab]
 
 EXAMPLE = CHECKOUT / "docs/examples/site"
+PAGE = [piece.text for piece in pieces(CHECKOUT / "docs/docsite/rst/nightly_playbook.rst") if piece.kind != "untried"]
+ADOPT, EXPORTED, EDITED, REVIEW, NIGHT, EXPORT_AGAIN = PAGE
+PLAY = ADOPT.splitlines()[-1]
 CLUSTER = {
     "nodes": ["pve1", "pve2"],
     "storages": {name: {"type": "zfspool", "pool": name, "content": "images,rootdir"} for name in ("tank", "spare")},
@@ -48,7 +51,6 @@ def copy_example(site, **guests):
     shutil.copytree(EXAMPLE, site.folder, dirs_exist_ok=True)
     site.write("inventory.yml", {"pve_nodes": {"hosts": site.hosts}})
     site.write("group_vars/all/connection.yml", {"pve_api_host": site.lab.info["hosts"]})
-    site.write("group_vars/all/cluster.yml", {})
     shutil.copy(site.lab.info["ca"], site.folder / "pve-root-ca.pem")
     if guests:
         site.write("group_vars/all/guests.yml", {"pve_layouts": guests})
@@ -65,7 +67,7 @@ def test_guests_only_return_to_a_drained_node_after_it_is_restored(site):
     ok(site.run(*drain, environment=state))
     site.forget()
     said = run(site, wiki={"node": "pve1"}, web={"node": "pve1"})
-    assert said.code and "is not changed until this work is finished" in said, said.text
+    assert said.code and "is not changed until other work is finished" in said, said.text
     assert site.lab.writes() == []
     ok(site.run(*drain, "-e", "state=restored", environment=state))
     ok(run(site, web={"node": "pve1"}))
@@ -118,34 +120,104 @@ def test_guests_move_to_a_third_node_without_a_warning_and_end_with_the_wanted_r
         assert lab.writes() == []
 
 
-def test_the_page_leads_from_adoption_to_a_reviewed_change(tmp_path):
+def typed(site, lines):
+    """Run commands of the page with the example's ansible.cfg. The lab has no scp, and nobody types a password."""
+    (site.folder / "password").write_text("example")
+    lines = re.sub(r"^scp .*|--ask-vault-pass|--vault-password-file \S+", "", lines)
+    return site.type(["sh", "-ec", lines], {"ANSIBLE_VAULT_PASSWORD_FILE": "password", "ANSIBLE_CONFIG": "ansible.cfg"})
+
+
+def adopted(lab, folder):
+    site = Site(lab, folder)
+    copy_example(site)
+    ok(typed(site, ADOPT))
+    assert [row for row in lab.writes() if not row["path"].startswith("/access")] == []
+    site.forget()
+    return site
+
+
+def office():
+    """Return the cluster of the page."""
     cluster = trio("web", "db")
     cluster["guests"][101] |= {"node": "pve3", "ha": True}
     cluster["guests"][200] = {"node": "pve1", "name": "dns", "type": "ct", "memory": "1G", "disk": "thin:8G"}
-    page = {piece.kind: piece.text for piece in pieces(CHECKOUT / "docs/docsite/rst/nightly_playbook.rst")}
-    with running_lab(cluster, speed=60.0) as lab:
-        site = Site(lab, tmp_path)
-        copy_example(site)
-        (site.folder / "password").write_text("example")
+    rule = {"type": "node-affinity", "resources": ["vm:101"], "nodes": ["pve2", "pve3"], "strict": True}
+    return cluster | {"ha": {"settled": True, "rules": {"replicas-pve2-pve3": rule}}}
 
-        def typed(lines):
-            lines = lines.replace("scp root@pve1.example.org:/etc/pve/pve-root-ca.pem .", "")
-            command = ["sh", "-ec", lines.replace("--ask-vault-pass", "")]
-            return site.type(command, {"ANSIBLE_VAULT_PASSWORD_FILE": "password"})
 
-        ok(typed(page["bash"]))
-        assert [row for row in lab.writes() if not row["path"].startswith("/access")] == []
+@pytest.mark.plain_cluster("disks")
+def test_the_page_leads_from_adoption_to_a_reviewed_change(tmp_path):
+    with running_lab(office(), speed=60.0) as lab:
+        site = adopted(lab, tmp_path)
+        guests = site.folder / "group_vars/all/guests.yml"
+        assert guests.read_text().endswith(EXPORTED)
 
-        (site.folder / "group_vars/all/guests.yml").write_text(page["yaml"])
-        check, printed = page["console"].removeprefix("$ ").split("\n", 1)
-        said = ok(typed(check))
-        assert missing(printed, said) == [], said
-        ok(typed(check.replace("--check", "")))
+        guests.write_text(EDITED)
+        said = typed(site, f"{PLAY} --check")
+        assert said.code and "2 of 3 guests" in said and "allow_stop" in said and "ha-failover-lost" in said, said.text
+        check, printed = REVIEW.removeprefix("$ ").split("\n", 1)
+        said = ok(typed(site, check))
+        assert missing(printed, said) == [] and lab.writes() == [], said
+        ok(typed(site, check.replace("--check", "")))
         assert jobs(site) == [(100, "pve1"), (200, "pve2")]
         assert {row["user"] for row in lab.writes() if row["path"].endswith("/migrate")} == {"mobility@pve!ansible"}
+        # The consents were only needed once.
+        said = ok(typed(site, NIGHT))
+        assert len(said.strip().splitlines()) < 5, said
 
-        said = typed("ansible-playbook -i inventory.yml pve.mobility.api_access -e features=ha")
+        said = typed(site, "ansible-playbook -i inventory.yml pve.mobility.api_access -e features=ha")
         assert "has used the token mobility@pve!ansible" in said and "ANSIBLE_VARS_ENABLED=" in said, said.text
+
+
+def test_the_night_reports_a_migration_by_hand_until_the_file_follows_it(tmp_path):
+    with running_lab(office(), speed=60.0) as lab:
+        site = adopted(lab, tmp_path)
+        ok(typed(site, "ansible-playbook -i inventory.yml pve.mobility.migrate -e guest=web -e target=pve2"))
+        lab.control("POST", "/advance", {"seconds": 1000})
+        site.forget()
+        for night in (NIGHT, NIGHT.replace("--check", "")):
+            said = typed(site, night)
+            assert said.code and "100 web  migrate from pve2 to pve1" in said and "differs from" in said, said.text
+        ok(typed(site, EXPORT_AGAIN))
+        ok(typed(site, NIGHT))
+        assert lab.writes() == []
+
+
+@pytest.mark.parametrize(
+    "wanted",
+    [
+        {"zfs_storage_standard": {"tank": {"pool": "tank", "sparse": True}, "spare": {"pool": "spare"}}},
+        {"migration_network_network": "10.0.0.0/24", "migration_network_accept": ["network-corosync"]},
+    ],
+    ids=["storage", "network"],
+)
+def test_the_night_fails_for_a_step_of_a_role_and_does_not_take_it(site, wanted):
+    said = run(site, "-e", f"@{site.write('cluster.json', wanted)}", "-e", "site_fail_on_drift=true", web={})
+    assert said.code and "differs from group_vars" in said and site.lab.writes() == [], said.text
+
+
+def test_check_mode_holds_if_the_variable_of_the_night_is_false(site):
+    said = ok(run(site, "--check", "-e", "site_fail_on_drift=false", web={"node": "pve2"}))
+    assert "migrate from pve1 to pve2" in said and site.lab.writes() == [], said
+
+
+def test_a_node_is_replaced_as_the_page_says(tmp_path):
+    cluster = office()
+    cluster["nodes"].append("pve4")
+    cluster["guests"][200] |= {"node": "pve2"}
+    with running_lab(cluster, speed=60.0) as lab:
+        site = adopted(lab, tmp_path)
+        guests = site.folder / "group_vars/all/guests.yml"
+        guests.write_text(guests.read_text().replace("pve2", "pve4"))
+        ok(typed(site, PLAY))
+        assert {name: node for name, (node, _status) in places(lab).items()} == {
+            "web": "pve1",
+            "db": "pve3",
+            "dns": "pve4",
+        }
+        assert jobs(site) == [(100, "pve4"), (101, "pve4")]
+        assert [rule["nodes"] for rule in lab.api("/cluster/ha/rules")] == ["pve3,pve4"]
+        assert lab.api("/nodes/pve2/storage/tank/content") == []
 
 
 def test_guests_stay_while_their_node_is_dead_and_go_home_after_its_return(tmp_path):
@@ -196,8 +268,11 @@ def test_a_cluster_with_one_lan_is_told_how_to_accept_it(site):
 
 
 def run_released(site, release, db):
-    """Run the example of a release, which has a host for each guest."""
+    """Run the example of a release. Before 2.2.0, that has a host for each guest."""
     shutil.copy(CHECKOUT / f"tests/releases/{release}/site.yml", site.folder)
+    if release == "2.2.0":
+        layouts = site.write("guests.json", {"pve_layouts": {"db": db}})
+        return site.run("-e", f"@{layouts}", "site.yml", environment=site.lab.environment)
     # Nothing may connect to a guest.
     settings = {
         "site_replication_schedule": "*/15",
@@ -210,7 +285,7 @@ def run_released(site, release, db):
 
 
 @pytest.mark.always
-@pytest.mark.parametrize("release", ["now", "2.1.0", "2.0.0"])
+@pytest.mark.parametrize("release", ["now", "2.2.0", "2.1.0", "2.0.0"])
 @pytest.mark.plain_cluster("disks")
 def test_a_managed_guest_leaves_ceph_with_a_failover(tmp_path, release):
     cluster = trio("db", ha=True, disk="ceph:1G", replicate=[])
