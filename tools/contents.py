@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Write the tables of the README and of docs/contents.md from what they list: ``python -m tools.contents``."""
+"""Write the tables of docs/contents.md from what they list: ``python -m tools.contents``."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ import yaml
 
 from tools.area import CHECKOUT
 
+PAGE = CHECKOUT / "docs/contents.md"
 INTERNAL = "Internal - "
 """Begins the short description of a module that only the playbooks and roles call."""
 CORE_MODULES = ("migrate", "move_disk", "replication_job", "guest_layout", "preflight")
@@ -37,12 +38,12 @@ JOBS = {
 _SECTION = re.compile(r"(?<=<!-- Written by python -m tools\.contents -->\n).*?(?=<!-- end -->)", re.DOTALL)
 
 
-def pages() -> dict[Path, str]:
-    """Return the text that each file must have."""
+def page() -> str:
+    """Return the text that the page must have."""
     modules = {row[0]: row for row in _modules() if not row[2].startswith(INTERNAL)}
     roles = {row[0]: row for row in _roles()}
     internal = [(name, file, what.removeprefix(INTERNAL)) for name, file, what in _modules() if INTERNAL in what]
-    lines = ["", "## The core", ""]
+    lines = ["", "## The manual", *_manual(), "## The core", ""]
     lines += _table("Module", [modules.pop(name) for name in CORE_MODULES])
     lines += _table("Role", [roles.pop(name) for name in CORE_ROLES])
     lines += ["## Playbooks and other roles", ""]
@@ -51,10 +52,7 @@ def pages() -> dict[Path, str]:
         lines += _table(job, [modules.pop(name) for name in names.split()])
     assert not modules, f"Add {', '.join(modules)} to JOBS."
     lines += ["Only the playbooks and roles call these modules.", "", *_table("Internal module", internal)]
-    return {
-        file: _SECTION.sub("\n".join(rows).replace("\\", r"\\") + "\n", file.read_text(encoding="utf-8"))
-        for file, rows in {CHECKOUT / "docs/contents.md": lines, CHECKOUT / "README.md": list(_manual())}.items()
-    }
+    return _SECTION.sub("\n".join(lines).replace("\\", r"\\") + "\n", PAGE.read_text(encoding="utf-8"))
 
 
 @cache
@@ -74,9 +72,9 @@ def _manual() -> Iterator[str]:
 def _link(entry: str | dict[str, str]) -> str:
     """Return the link to a page, with the title that it has in the navigation."""
     if isinstance(entry, dict):
-        return f"[{entry['title']}](docs/docsite/rst/{entry['ref']}.rst)"
-    file = f"docs/docsite/rst/{entry}.rst"
-    title = (CHECKOUT / file).read_text(encoding="utf-8").partition("\n==")[0].splitlines()[-1]
+        return f"[{entry['title']}](docsite/rst/{entry['ref']}.rst)"
+    file = f"docsite/rst/{entry}.rst"
+    title = (PAGE.parent / file).read_text(encoding="utf-8").partition("\n==")[0].splitlines()[-1]
     return f"[{title}]({file})"
 
 
@@ -108,5 +106,4 @@ def _modules() -> Iterator[tuple[str, Path, str]]:
 
 
 if __name__ == "__main__":
-    for path, content in pages().items():
-        path.write_text(content, encoding="utf-8")
+    PAGE.write_text(page(), encoding="utf-8")

@@ -6,6 +6,7 @@ sections:
   - title: Start here
     toctree:
       - install
+      - {ref: nightly_playbook, title: "Keep guests as code"}
   - title: Core modules and roles
     toctree:
       - {ref: first_migration, title: "migrate: live migration"}
@@ -34,16 +35,15 @@ sections:
       - offsite_copies
       - failover_drills
       - recovery
-  - title: Keep as code
+  - title: Your environment
     toctree:
-      - nightly_playbook
-      - {ref: as_code, title: "The cluster file"}
       - placement
       - inventory
       - automation
   - title: Reference
     toctree:
       - playbooks
+      - {ref: as_code, title: "The cluster file, drift and apply"}
       - input
       - migration_details
       - storage_details

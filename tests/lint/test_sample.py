@@ -101,9 +101,9 @@ def test_make_test_runs_the_tests_of_the_upgrade_that_start_no_server():
     assert quick([*chosen, *others]) == chosen
 
 
-def test_make_test_runs_the_folder_of_each_module_and_role_that_the_readme_calls_core():
-    readme = (sampling.CHECKOUT / "README.md").read_text(encoding="utf-8")
-    (row,) = re.findall(r"^\| Core modules and roles \|.*", readme, re.MULTILINE)
+def test_make_test_runs_the_folder_of_each_module_and_role_that_the_manual_calls_core():
+    contents = (sampling.CHECKOUT / "docs/contents.md").read_text(encoding="utf-8")
+    (row,) = re.findall(r"^\| Core modules and roles \|.*", contents, re.MULTILINE)
     assert set(re.findall(r"\[(\w+)", row)) == FOLDER_OF.keys()
     for folder in FOLDER_OF.values():
         item = Item(f"tests/integration/{folder}/test_a.py::test_one")

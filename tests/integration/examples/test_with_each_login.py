@@ -22,6 +22,7 @@ LOGINS = ["ssh", "token", "awx", "awx with secrets"]
 README = CHECKOUT / "README.md"
 GUIDE = CHECKOUT / "docs/docsite/rst/rolling_upgrade.rst"
 EXAMPLES = sorted((CHECKOUT / "docs/examples").glob("*.yml"))
+LAYOUT, UPGRADE = (piece.text.removeprefix("$ ").split("\n", 1) for piece in pieces(README) if piece.kind == "console")
 NODES = ["pve1", "pve2", "pve3"]
 FOR_UPGRADES = {
     "node_defaults": {"updates": {"pve-manager": "9.2.12", "libc6": "2.41-13"}, "boot": "20s"},
@@ -89,20 +90,26 @@ def assert_upgraded(lab):
 def test_the_upgrade_of_the_readme(tmp_path, login):
     with running_lab(FOR_UPGRADES, speed=100.0) as lab:
         # There is no terminal on which to answer.
-        User(lab, tmp_path, login, needs_ssh=True).type(f"{commands(README)[0]} -e auto=true")
+        User(lab, tmp_path, login, needs_ssh=True).type(f"{UPGRADE[0]} -e auto=true")
         assert_upgraded(lab)
+
+
+def test_the_plan_of_that_upgrade(tmp_path):
+    command, plan = UPGRADE
+    with running_lab(CHECKOUT / "docs/labs/upgrade.yml", speed=100.0) as lab:
+        said = User(lab, tmp_path, "ssh").type(f"{command} --check")
+        assert missing(plan, said) == [], said
 
 
 @pytest.mark.parametrize("login", LOGINS)
 def test_the_other_commands_of_the_readme(tmp_path, login):
     (site,) = (piece.text for piece in pieces(README) if piece.kind == "yaml" and "tasks:" in piece.text)
     (tmp_path / "site.yml").write_text(site)
-    _upgrade, *others = commands(README)
+    others = commands(README)
     with running_lab(SHIPPED["three-nodes"], speed=100.0) as lab:
         user = User(lab, tmp_path, login)
-        (console,) = (piece.text for piece in pieces(README) if piece.kind == "console")
-        check, plan = console.removeprefix("$ ").split("\n", 1)
-        assert missing(plan, user.type(check).text) == []
+        check, plan = LAYOUT
+        assert missing(plan, user.type(check)) == []
         said = [user.type(command) for command in others]
         assert "pve1 is empty" in said[-1]
         back = f"{others[-1]} -e state=returned"

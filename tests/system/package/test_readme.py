@@ -52,8 +52,8 @@ def upgrade_brings_the_guests_back(folder: Path, command: str) -> None:
 def test_the_commands_of_the_readme_work(tmp_path: Path) -> None:
     folder = Path(shutil.copytree(sync(), tmp_path / "mobility"))
     subprocess.run("git init -q && git add -A", shell=True, cwd=folder, check=True)
-    blocks = (piece.text for piece in pieces(README) if piece.kind in ("bash", "yaml"))
-    install, inventory, upgrade, make, playbook, lab, commands = blocks
+    install, inventory, make, playbook, _layout, plan, lab, commands = (piece.text for piece in pieces(README))
+    upgrade = plan.removeprefix("$ ").partition("\n")[0]
     demo, test = make.splitlines()
     assert test in (CHECKOUT / ".ci/run").read_text().splitlines()
     (folder / "site.yml").write_text(playbook, encoding="utf-8")
