@@ -32,8 +32,10 @@ options:
     type: path
   layouts:
     description:
-      - A file for C(pve_layouts), with a line for each guest, for O(pve.mobility.guest_layout#module:layouts). What
-        would cause a step is left out, with a comment.
+      - A file for C(pve_layouts), with a line for each guest, for O(pve.mobility.guest_layout#module:layouts). It only
+        states what exists, which is the guest's node, the storage of each of its own disks, and all nodes with its data
+        if it has a replica.
+      - What would cause a step is left out, with a comment. So is a node that HA will change by itself.
       - Give this or O(dest).
     type: path
     version_added: 2.2.0
@@ -74,7 +76,12 @@ variables:
   type: dict
   sample: {pve_exact: true, zfs_storage_standard: {tank: {pool: tank/vm, sparse: true}}}
 dest: {description: The file., returned: success, type: str, sample: /srv/infra/cluster.yml}
-notes: {description: What could be standardised., returned: success, type: list, elements: str, sample: []}
+notes:
+  description: What could be standardised, or with O(layouts) what is left out.
+  returned: success
+  type: list
+  elements: str
+  sample: []
 text:
   description: The content of the file.
   returned: success

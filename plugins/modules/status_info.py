@@ -16,6 +16,8 @@ description:
   - It also lists what finished work has left behind, such as kept datasets and kept sources, and guests that have
     left their backup job or their offsite copies behind.
   - It names guests of HA or replication whose node lacks their disks.
+  - It names HA-managed guests that an interrupted task has left without a failover, and guests whose last writes on a
+    dead node would be overwritten, with the command that keeps those.
 notes:
   - To see whether a kept dataset still exists, or the disks of a guest that is off, it connects to that node as root,
     if the inventory has it.
