@@ -7,8 +7,9 @@ Each step gets the checks of its operation. Only the failover is judged once, be
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import Any
 
 from ...api import read
@@ -31,6 +32,7 @@ from ...checks.skipped_disks import SKIPPED, check_no_disk_left_out
 from ...common.ignoring import ignoring
 from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import GuestConfig
+from ...model.guests.placement import Placement
 from ...model.moves.footprint import Footprint, footprint_of
 from ...model.moves.state_after import (
     state_after_disk_moves,
@@ -49,6 +51,7 @@ from ...planning.layout.outlook import (
     JudgedStep,
     describe_settings,
 )
+from ...planning.layout.relatives import advice_for_partners, partners_in
 from ...planning.layout.rule import change_of_rule
 from ...planning.layout.steps import LayoutStep, Operation
 from ...planning.layout.wish import is_of_user, users_replicas
@@ -58,7 +61,6 @@ from ...planning.replication.replica_set import plan_guest_jobs
 from ...planning.replication.risks import wrong_choices_by_rules
 from ...work.claims import ReplicaClaim
 from ..changes import refuse_blocking
-from ..move.policy import resolve_placement
 from ..move.prepare import decide_move
 from ..move.targets import MoveContext
 from ..move.way import check_sync_and_storage_rights
@@ -71,7 +73,7 @@ from ..storage.prepare import decide_disks
 from .costs import StepCosts
 from .read import LayoutPlan
 from .request import LayoutRequest
-from .snapshot import partners_of, read_state
+from .snapshot import read_state
 
 _ABOUT_PROTECTION = frozenset(
     kind.id
@@ -96,6 +98,7 @@ class DryRun:
     """The steps of a plan with their costs, and what was found.
 
     :ivar state: the cluster after the steps that have been judged.
+    :ivar placement: returns the placement rules with their guests. Only a migration asks for them.
     :ivar warnings: what the checks of jobs have to say.
     :ivar footprints: what the guest takes at the start, and after each step.
     :ivar new_replicas: the space that its first copies take.
@@ -105,6 +108,7 @@ class DryRun:
     request: LayoutRequest
     plan: LayoutPlan
     state: ClusterState
+    placement: Callable[[], Placement]
     steps: list[JudgedStep] = field(default_factory=list)
     findings: list[Finding] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
@@ -153,6 +157,12 @@ class DryRun:
 
     def _refuse(self, findings: list[Finding]) -> None:
         refuse_blocking(f"{self.guest.label} cannot get this layout", findings, self.request.accept, "enforce")
+
+    def _with_advice_for_partners(self, findings: Iterable[Finding]) -> list[Finding]:
+        """A shared rule only gains the nodes that have the disks of all partners, so they are the cause."""
+        found = list(findings)
+        advice = advice_for_partners(self.state, self.plan.state, self.plan.layout) if found else ""
+        return [item.with_other_remedy(advice).unless_accepted() if advice else item for item in found]
 
     def _require_replicas_wanted_and_working(self) -> None:
         guest, layout, wish = self.plan.guest, self.plan.layout, self.request.wish
@@ -227,7 +237,7 @@ class DryRun:
 
     def _judge_end(self, start: ClusterState, end: ClusterState) -> None:
         actions = {step.action for step in self.plan.steps}
-        lost = list(check_failover_kept(start, end, migrates=actions == {Operation.MIGRATE}))
+        lost = self._with_advice_for_partners(check_failover_kept(start, end, migrates=actions == {Operation.MIGRATE}))
         if not lost and self.plan.layout.names_replicas:
             lost = list(check_rule_fits_replicas(end))
             if not _would_survive(start) or any(check_rule_fits_replicas(start)):
@@ -295,10 +305,8 @@ class DryRun:
         uses = ["migrate", "migrate.ha"] if is_managed else ["migrate"]
         require_privileges(recent_rights(session), uses, f"to migrate {guest.label}", vmid=[guest.vmid])
 
-        judge = resolve_placement(policy, seen.guests, seen.nodes).judge
-        around = MoveContext(
-            state, replace(seen, guests=state.guests), judge=judge, is_only_move=True, is_foreseen=True
-        )
+        judge = replace(policy.judge, placement=self.placement())
+        around = MoveContext(state, replace(seen, guests=(guest,)), judge=judge, is_only_move=True, is_foreseen=True)
         decision = decide_move(session, request, around)
         facts, findings = decision.facts, decision.findings
         if facts is None:
@@ -353,7 +361,7 @@ class DryRun:
     def _set_rule(self, step: LayoutStep, _is_exposed: bool) -> JudgedStep:
         state, guest = self.state, self.guest
         require_privileges(recent_rights(self.session), HA_USES["create"], f"to write the HA rule of {guest.label}")
-        partners = partners_of(state, state.guests, guest)
+        partners = partners_in(state, guest)
         change = change_of_rule(
             guest,
             RuleWish(guest.node, frozenset(step.nodes)),
@@ -366,7 +374,7 @@ class DryRun:
         for proposal in change.proposals:
             self._refuse(RULE_IS_WRITTEN.judge(RuleChange(proposal.as_rule(), rules, len(state.nodes))))
         # Its partners inherit the rule.
-        self._refuse(list(wrong_choices_by_rules(state, partners, rules)))
+        self._refuse(self._with_advice_for_partners(wrong_choices_by_rules(state, partners, rules)))
         self.state = replace(state, ha_rules=rules)
         return JudgedStep(step, guest.node, Cost(), changes=change != HaJudgement())
 
@@ -378,7 +386,9 @@ def run_dry(session: Session, request: LayoutRequest, plan: LayoutPlan, *, start
     :raises MobilityError: the layout is refused.
     """
     state = read_state(session, [plan])
-    dry_run = DryRun(session, request, plan, state=with_guest_started(state, plan.guest.vmid) if starts else state)
+    if starts:
+        state = with_guest_started(state, plan.guest.vmid)
+    dry_run = DryRun(session, request, plan, state=state, placement=partial(request.placement_among, plan.seen))
     dry_run.judge()
     return dry_run
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from typing import NamedTuple
 
 from ...model.moves.footprint import Footprint, Place
 from .outlook import UNTIL_A_RUN_S, JudgedStep
@@ -21,7 +22,7 @@ class GuestSteps:
     """All steps of one guest. It holds what they need from the first to the last, so it never waits without failover.
 
     :ivar holds: what it cannot share, each with its user: the guest, or the node that runs its jobs.
-    :ivar after: the earlier guests that make room for it.
+    :ivar after: the earlier guests that make room for it, or on which it depends.
     """
 
     vmid: int
@@ -39,21 +40,33 @@ class GuestSteps:
         return any(judged.exposed_s for judged in self.steps)
 
 
-def schedule_guests(
-    guests: Iterable[tuple[int, Sequence[JudgedStep], Sequence[Footprint]]], narrow: Collection[str]
-) -> list[GuestSteps]:
+class JudgedGuest(NamedTuple):
+    """A guest at its place in the plan.
+
+    :ivar footprints: what it takes before its steps, and after each.
+    :ivar relatives: the VMIDs of the guests with which it has to keep the order of the plan.
+    """
+
+    vmid: int
+    steps: Sequence[JudgedStep]
+    footprints: Sequence[Footprint]
+    relatives: Collection[int]
+
+
+def schedule_guests(guests: Iterable[JudgedGuest], narrow: Collection[str]) -> list[GuestSteps]:
     """Return the steps of each guest, with what they wait for.
 
-    :param guests: in the order of the plan: the VMID, the steps, and its footprint before them and after each.
+    :param guests: in the order of the plan.
     :param narrow: the nodes whose only link corosync needs.
     """
     planned: list[GuestSteps] = []
     givers: dict[Place, list[GuestSteps]] = defaultdict(list)
     earlier: dict[int, list[GuestSteps]] = defaultdict(list)
-    for vmid, steps, footprints in guests:
+    for vmid, steps, footprints, relatives in guests:
         ever = set().union(*footprints)
         takes = {place for place, _disk in ever - footprints[0].keys()}
         after = frozenset(earlier[vmid]).union(*(givers[place] for place in takes))
+        after = after.union(*(earlier[relative] for relative in relatives))
         planned.append(GuestSteps(vmid, steps, _holds(vmid, steps, narrow), after=after))
         earlier[vmid].append(planned[-1])
         for given in {place for place, _disk in ever - footprints[-1].keys()}:
