@@ -8,6 +8,7 @@ PRIVATE to the collection: it may change in any release.
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Callable, Mapping
 from typing import Any
 
@@ -57,6 +58,8 @@ _DURATIONS = """
     api_timeout timeout stop_timeout start_for rpo rpo_by_tag warn_after crit_after clock_offset replica_interval
     max_lifetime expire
 """
+_MOST_DIGITS = 100
+_ENDLESS_NUMBER = re.compile(rf"\d{{{_MOST_DIGITS + 1}}}")
 _TYPED: dict[str, Callable[[Any], float]] = {
     **dict.fromkeys(_DURATIONS.split(), parse_seconds),
     **UNITS,
@@ -146,12 +149,14 @@ def normalize_options(options: dict[str, Any], spec: Mapping[str, Any]) -> dict[
 
     The options are changed in place, and returned.
 
-    :raises Invalid: a value is no duration, no rate or no path.
+    :raises Invalid: a value is no duration, no rate or no path, or has an endless number.
     """
     for name, row in spec.items():
         value = options.get(name)
         if value is None:
             continue
+        if not row.get("no_log") and _has_endless_number(value):
+            raise Invalid(f"{name} has a number of more than {_MOST_DIGITS} digits. Check its VMIDs and other numbers.")
         if name in _TYPED:
             options[name] = _parse_quantity(name, value)
         elif row.get("type") == "path":
@@ -165,6 +170,17 @@ def normalize_options(options: dict[str, Any], spec: Mapping[str, Any]) -> dict[
             for item in items:
                 normalize_options(item, row["options"])
     return options
+
+
+def _has_endless_number(value: Any) -> bool:
+    """Return whether a value has a number that is too long for anything. Python refuses to convert the longest."""
+    if isinstance(value, str):
+        return len(value) > _MOST_DIGITS and _ENDLESS_NUMBER.search(value) is not None
+    if isinstance(value, dict):
+        return any(map(_has_endless_number, (*value, *value.values())))
+    if isinstance(value, list):
+        return any(map(_has_endless_number, value))
+    return isinstance(value, int) and abs(value) >= 10**_MOST_DIGITS
 
 
 def with_policy(spec: Spec, options: dict[str, Any]) -> dict[str, Any]:
