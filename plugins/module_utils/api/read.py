@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Any
 
@@ -89,12 +89,19 @@ def replication_jobs(session: Session, guest: Guest | None = None) -> tuple[Repl
     """Return the jobs of one guest with their state, as its node knows them, or the settings of all jobs."""
     if guest is not None:
         return replication_on(session, guest.node, guest.vmid)
-    return tuple(map(parse_replication_job, session.get("/cluster/replication") or ()))
+    return _jobs_at(session, "/cluster/replication")
 
 
 def replication_on(session: Session, node: str, vmid: int | None = None) -> tuple[ReplicationJob, ...]:
     """Return the jobs that a node runs, with their state, of one guest or all."""
-    return tuple(map(parse_replication_job, session.get(f"/nodes/{node}/replication", {"guest": vmid}) or ()))
+    return _jobs_at(session, f"/nodes/{node}/replication", {"guest": vmid})
+
+
+def _jobs_at(session: Session, path: str, params: dict[str, Any] | None = None) -> tuple[ReplicationJob, ...]:
+    def read() -> tuple[ReplicationJob, ...]:
+        return tuple(map(parse_replication_job, session.get(path, params) or ()))
+
+    return session.once((ReplicationJob, path, *(params or {}).values()), read)
 
 
 def current_status(session: Session, guest: Guest) -> Mapping[str, Any]:
@@ -120,6 +127,18 @@ def config(session: Session, guest: Guest, snapshot: str | None = None) -> Guest
     """Return a guest's configuration without pending changes, or that of one of its snapshots."""
     params = {"snapshot": snapshot} if snapshot is not None else {"current": True}
     return parse_guest_config(guest.vmid, guest.type, guest.node, session.get(f"{guest.path}/config", params))
+
+
+def note_configs(session: Session, configs: Iterable[GuestConfig]) -> None:
+    """Let :func:`parsed_config` use these again, until the end of :meth:`Session.reading_once`."""
+    session.once((GuestConfig,), lambda: {(item.vmid, item.node, item.digest): item for item in configs if item.digest})
+
+
+def parsed_config(session: Session, guest: Guest, answer: Mapping[str, Any]) -> GuestConfig:
+    """Return the current configuration in an answer. A noted one with the same digest is not parsed again."""
+    noted: dict[tuple[int, str, str], GuestConfig] = session.once((GuestConfig,), dict)
+    known = noted.get((guest.vmid, guest.node, answer.get("digest", "")))
+    return known or parse_guest_config(guest.vmid, guest.type, guest.node, answer)
 
 
 def volumes(

@@ -10,7 +10,7 @@ from ..common.grouped import group_by_key
 from ..common.quantity import format_short_list, singular_or_plural
 from ..model.moves.move import MoveFacts
 from ..model.moves.volume_transfer import VolumeTransfer
-from ..model.storage.disk import DiskKind
+from ..model.storage.disk import DiskKind, volume_name
 from ..model.storage.storage_types import ZFS
 from ..model.storage.storages import Storage
 from .finding import Finding, Kind, Severity
@@ -110,6 +110,8 @@ def check_linked_clones(move: MoveFacts) -> Iterator[Finding]:
                 storage=volume.disk.storage,
                 base=volume.disk.base,
             )
+    if not any(volume_name(volume.disk.volid).startswith("base") for volume in move.volumes):
+        return
     users = [vmid for vmid in move.state.clones_of(move.guest.vmid) if _needs_local_base(move, vmid)]
     if users and move.guest.type == "qemu":
         clones = format_short_list([str(vmid) for vmid in users])

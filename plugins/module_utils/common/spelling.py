@@ -7,11 +7,20 @@ from __future__ import annotations
 import difflib
 from collections.abc import Collection, Iterable
 
+_CLOSE = 0.6
+"""The share of two names that has to match, as in ``difflib.get_close_matches``."""
+
 
 def suggest_name(written: str, known: Iterable[str]) -> str:
     """Return `` Did you mean pve1?`` with a leading space, or nothing if no known name is close."""
-    close = difflib.get_close_matches(written, list(known), n=1)
-    return f" Did you mean {close[0]}?" if close else ""
+    matcher = difflib.SequenceMatcher(b=written)
+    best = _CLOSE, ""
+    for name in known:
+        matcher.set_seq1(name)
+        # These upper bounds are cheap. Among thousands of names, few can beat the best so far.
+        if matcher.real_quick_ratio() >= best[0] and matcher.quick_ratio() >= best[0]:
+            best = max(best, (matcher.ratio(), name))
+    return f" Did you mean {best[1]}?" if best[1] else ""
 
 
 def likely_intended_names(written: str, known: Iterable[str]) -> list[str]:

@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Callable, Iterable, Mapping
+from functools import cache
 from typing import Any, TypeVar
 
 from ..checks.condition import LIVE_MOVES_KILL
@@ -27,8 +28,13 @@ def build_request(of: Callable[..., Request], params: Mapping[str, Any], /, **ch
     :param checked: values for fields that do not take the option of their name as it is.
     """
     params = {"has_default_timeout": params.get("timeout") is None, **params}
-    given = {name: params[name] for name in inspect.signature(of).parameters if params.get(name) is not None}
+    given = {name: params[name] for name in _fields_of(of) if params.get(name) is not None}
     return of(**{**given, **checked})
+
+
+@cache
+def _fields_of(request: Callable[..., Any]) -> tuple[str, ...]:
+    return tuple(inspect.signature(request).parameters)
 
 
 def unique_names(value: Iterable[Any] | None) -> tuple[str, ...]:

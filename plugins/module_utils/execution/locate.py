@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 import re
+from functools import partial
 
 from ..api.errors import Invalid, NodeUnreachable, NotFound
 from ..api.read import get_or_none
@@ -47,6 +48,10 @@ def read_resources(session: Session, fresh: float = 0.0) -> Resources:
     :param fresh: the age in seconds up to which an earlier answer is used again; see :meth:`Session.get`.
     :raises Invalid: a node has an impossible name.
     """
+    return session.once((Resources,), partial(_read_resources, session, fresh))
+
+
+def _read_resources(session: Session, fresh: float) -> Resources:
     for _try in range(TRIES):
         seen = parse_resources(with_current_names(session, session.get("/cluster/resources", fresh=fresh)))
         if all(node.status != "unknown" for node in seen.nodes) or not _has_just_booted(session):
@@ -67,9 +72,10 @@ def is_node_offline(session: Session, node: str) -> bool:
     return any(row["node"] == node and row.get("status") == "offline" for row in get_or_none(session, "/nodes") or ())
 
 
-def find_guest(seen: Resources, wanted: str) -> Guest:
+def find_guest(seen: Resources, wanted: str, *, with_hint: bool = True) -> Guest:
     """Find a guest by its VMID, or by a name that is unique.
 
+    :param with_hint: whether an error suggests what an unknown name may mean. That compares it with all names.
     :raises NotFound: the guest does not exist, or the user may not see it.
     :raises Invalid: several guests have the name, or ``wanted`` is empty or stands for several guests.
     :raises NodeUnreachable: no guest is known to have the name, but some names are unknown, as on a node that is off.
@@ -86,7 +92,7 @@ def find_guest(seen: Resources, wanted: str) -> Guest:
                 privileges=["VM.Audit"],
             )
         return guest
-    found = seen.named(wanted) or seen.named(match_ignoring_case(wanted, {guest.name for guest in seen.guests}))
+    found = seen.named(wanted) or seen.named(match_ignoring_case(wanted, seen.spellings(wanted)))
     if len(found) > 1:
         listed = ", ".join(f"{guest.vmid} on {guest.node}" for guest in found)
         raise Invalid(f"The name {wanted} is not unique: {listed}. Use the VMID.")
@@ -94,15 +100,20 @@ def find_guest(seen: Resources, wanted: str) -> Guest:
         return found[0]
     if single_guests(wanted, "guest") != [wanted]:
         raise Invalid(f"guest is {wanted}, but this takes the ID or name of one guest. Run it once for each guest.")
-    if unknown := describe_unnamed_guests(seen.guests, seen.nodes):
+    if unknown := describe_unnamed_guests(seen.named(""), seen.nodes):
         raise NodeUnreachable(
             f"No guest with a known name is called {wanted}. {unknown} If it is one of them, use its VMID."
         )
+    hint = _hint_on_name(seen, wanted) if with_hint else ""
+    raise NotFound(f"No guest is called {wanted}, or the user may not see it (VM.Audit).{hint}")
+
+
+def _hint_on_name(seen: Resources, wanted: str) -> str:
     hint = suggest_name(wanted, (guest.name for guest in seen.guests))
     new = [str(guest.vmid) for guest in seen.guests if guest.name in (f"VM {guest.vmid}", f"CT{guest.vmid}")]
     if new:
         hint += f" Guests without a name, such as those that are still being created: {format_short_list(new)}."
-    raise NotFound(f"No guest is called {wanted}, or the user may not see it (VM.Audit).{hint}")
+    return hint
 
 
 def find_node(seen: Resources, name: str) -> Node:

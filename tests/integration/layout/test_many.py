@@ -65,6 +65,44 @@ def test_a_wrong_entry_is_refused_before_any_change(entry, says):
     assert places(lab) == {100: "pve1", 101: "pve2"}
 
 
+ENDLESS = "9" * 5000
+
+
+@pytest.mark.parametrize(
+    ("module", "options"),
+    [
+        ("guest_layout", {"layouts": {ENDLESS: {}}}),
+        ("guest_layout", {"guest": ENDLESS}),
+        (
+            "guest_layout",
+            {"guest": "web", "node": "pve2", "placement": [{"name": "a", "guests": [100, ENDLESS], "keep": "apart"}]},
+        ),
+        ("migrate", {"guest": ENDLESS, "target": "pve2"}),
+        ("move_disk", {"guest": ENDLESS, "disk": "scsi0", "storage": "tank"}),
+        ("cluster_info", {"guests": {"vmids": [ENDLESS]}}),
+    ],
+)
+def test_an_endless_vmid_is_refused_in_one_sentence(module, options):
+    result = task(cluster(TWO), module, **options)
+    assert result["failure"]["kind"] == "invalid" and "more than 100 digits" in result["msg"]
+    assert len(result["msg"]) < 100
+
+
+def test_only_the_first_of_many_unknown_names_get_a_suggestion():
+    rows = task(cluster(TWO), "guest_layout", layouts={f"web{number}": {} for number in range(25)})["guests"]
+    assert all(row["failed"] for row in rows.values())
+    assert "Did you mean web?" in rows["web0"]["msg"] and "Did you mean" not in rows["web24"]["msg"]
+
+
+@pytest.mark.parametrize("check", [True, False])
+def test_a_listed_neighbour_that_uses_a_volume_keeps_its_guest_in_place(check):
+    lab = cluster({vmid: VM | {"node": "pve1", "disk": "tank:1G"} for vmid in (100, 101)})
+    lab.put("/nodes/pve1/qemu/101/config", {"scsi1": "tank:vm-100-disk-0"})
+    result = task(lab, "guest_layout", layouts={"100": {"node": "pve2"}, "101": {}}, check=check)
+    assert "volume-in-use" in [found["id"] for found in result["guests"]["100"]["findings"]]
+    assert places(lab)[100] == "pve1"
+
+
 @pytest.mark.parametrize("check", [True, False])
 def test_a_limit_that_ha_ignores_is_said_once_for_its_guests(check):
     lab = cluster({vmid: VM | {"node": "pve1", "ha": vmid != 102} for vmid in (100, 101, 102)})

@@ -10,6 +10,11 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.memory import Load
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster.node_facts import NodeFacts
+from ansible_collections.pve.mobility.plugins.module_utils.model.moves.state_after import (
+    state_of_guest,
+    with_guest,
+    with_guest_started,
+)
 from ansible_collections.pve.mobility.plugins.module_utils.model.storage.disk import owner_of, parse_vm_disk
 from tests.unit.checks.made import CT, GIB, VM, cluster, job, stopped, unread
 
@@ -83,3 +88,22 @@ def test_the_storage_and_the_format_of_a_drive(line, fields):
 
 def test_a_path_has_no_owner():
     assert owner_of("/dev/pve/vm-104-disk-0") is None
+
+
+def test_a_state_that_follows_from_another_answers_like_a_new_one():
+    def answers(state):
+        lists = [(state.guests_on(node.name), state.seen_on(node.name, "tank:vm-104-disk-0")) for node in state.nodes]
+        return lists, state.guest(104), state.config(104), state.jobs_of(104), state.jobs_of(200), state.loads
+
+    jobs = (job(), job(id="200-0", guest=200))
+    start = cluster(stopped(BUSY), guests=(stopped(BUSY), CT), replication_jobs=jobs).with_shared_indexes()
+    before = answers(start)
+    config = replace(start.config(104), node="pve2")
+    moved = with_guest(start, state_of_guest(start, replace(stopped(BUSY), node="pve2"), config, ()))
+    started = with_guest_started(moved, 104)
+    for state in (moved, started):
+        plain = {
+            name: tuple(getattr(state, name)) for name in ("guests", "guest_configs", "replication_jobs", "volumes")
+        }
+        assert answers(state) == answers(replace(state, **plain))
+    assert started.loads["pve2"].used == GIB and not started.jobs_of(104) and answers(start) == before

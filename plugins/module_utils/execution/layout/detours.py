@@ -19,7 +19,7 @@ from .read import LayoutPlan, plan_for
 from .request import LayoutRequest
 
 
-class Detour(enum.Enum):
+class DetourKind(enum.Enum):
     """Steps that only take a guest a part of its way. The values are what the plan says beside them."""
 
     PARKING = "a detour, to make room"
@@ -35,7 +35,7 @@ class GuestWithSteps:
 
     request: LayoutRequest
     plan: LayoutPlan
-    detour: Detour | None = None
+    detour: DetourKind | None = None
 
     @property
     def vmid(self) -> int:
@@ -73,7 +73,7 @@ def parked_on(item: GuestWithSteps, node: str, state: ClusterState) -> GuestWith
     if steps != [LayoutStep(Operation.MIGRATE, (node,))] or plan.guest.node in nodes_without_return(state, node):
         raise Blocked(f"{plan.guest.label} needs more than a plain migration to {node}.")
     request = replace(item.request, wish=Wish(node))
-    return GuestWithSteps(request, replace(plan, layout=layout, steps=steps), Detour.PARKING)
+    return GuestWithSteps(request, replace(plan, layout=layout, steps=steps), DetourKind.PARKING)
 
 
 def onward_from(item: GuestWithSteps, parked: DryRun) -> GuestWithSteps:
@@ -101,7 +101,7 @@ def with_replicas_first(item: GuestWithSteps) -> GuestWithSteps | None:
     interim = frozenset(job.target for job in jobs if job.moved(plan.layout.node).target not in plan.layout.replicas)
     wish = replace(item.request.wish, node=plan.guest.node, storage=None, replicas=replicas, interim=interim)
     first = plan_for(plan.seen, plan.state, wish, plan.replicas)
-    return GuestWithSteps(replace(item.request, wish=wish), first, Detour.REPLICAS_FIRST)
+    return GuestWithSteps(replace(item.request, wish=wish), first, DetourKind.REPLICAS_FIRST)
 
 
 def rest_after(item: GuestWithSteps, detour: DryRun) -> GuestWithSteps:

@@ -30,6 +30,7 @@ from ...checks.replication_jobs import NO_SPACE, check_first_copy, first_copy_ne
 from ...checks.scope import Scope
 from ...checks.skipped_disks import SKIPPED, check_no_disk_left_out
 from ...common.ignoring import ignoring
+from ...common.indexed import Indexed
 from ...model.cluster.resources import Guest
 from ...model.guests.guest_config import GuestConfig
 from ...model.guests.placement import Placement
@@ -125,7 +126,12 @@ class DryRun:
 
     @property
     def own_state(self) -> ClusterState:
-        return state_of_guest(self.state, self.guest, self.config, self.state.jobs_of(self.guest.vmid))
+        """The cluster without its other guests. It is made once for each state."""
+        known: dict[int, ClusterState] = self.state.indexes.setdefault(state_of_guest, {})
+        vmid = self.plan.guest.vmid
+        if vmid not in known:
+            known[vmid] = state_of_guest(self.state, self.guest, self.config, self.state.jobs_of(vmid))
+        return known[vmid]
 
     def judge(self) -> None:
         """:raises MobilityError: a step would be refused, or the end costs the guest its failover."""
@@ -290,7 +296,7 @@ class DryRun:
                 with ignoring(ApiError):
                     listed = read.volumes(self.session, node, disk.storage, self.guest.vmid)
                     old = [SeenVolume(node, disk.volid) for volume in listed if "-cloudinit" in volume.volid]
-                    self.state = replace(self.state, volumes=(*self.state.volumes, *old))
+                    self.state = self.state.with_same_loads(volumes=(*self.state.volumes, *old))
 
     def _migrate(self, step: LayoutStep, is_exposed: bool) -> JudgedStep:
         self._look_for_moved_cloudinit(step.nodes[0])
@@ -375,7 +381,7 @@ class DryRun:
             self._refuse(RULE_IS_WRITTEN.judge(RuleChange(proposal.as_rule(), rules, len(state.nodes))))
         # Its partners inherit the rule.
         self._refuse(self._with_advice_for_partners(wrong_choices_by_rules(state, partners, rules)))
-        self.state = replace(state, ha_rules=rules)
+        self.state = state.with_same_loads(ha_rules=Indexed(rules))
         return JudgedStep(step, guest.node, Cost(), changes=change != HaJudgement())
 
 

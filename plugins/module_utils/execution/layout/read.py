@@ -10,7 +10,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
-from functools import partial
 from typing import TypeVar
 
 from ...api.errors import Invalid, MobilityError, NodeUnreachable, NotFound
@@ -30,6 +29,8 @@ from ..locate import find_guest, find_node
 from .lists import GuestLists
 
 Value = TypeVar("Value")
+_MOST_HINTS = 20
+"""The unknown names that get a suggestion. A file with more is not misspelt, but of another cluster."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,7 +84,7 @@ def read_plans(
                 errors[name] = error
         return found
 
-    guests = for_each(wishes, partial(find_guest, seen))
+    guests = for_each(wishes, lambda name: find_guest(seen, name, with_hint=len(errors) < _MOST_HINTS))
     _require_each_once(guests)
     guests = for_each(guests, lambda name: _require_in_reach(seen, guests[name], wishes[name]))
     lists = GuestLists(session, seen, list(guests.values()))

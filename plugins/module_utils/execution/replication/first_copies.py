@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 
 from ...api import read
 from ...api.errors import ApiError
@@ -70,8 +71,9 @@ def count_first_copies(
     if not new:
         return found
 
-    guests = {guest.vmid: guest for guest in resources.guests}
-    jobs = [job for job in read.replication_jobs(session) if job.target in new and job.guest in guests]
+    guests = resources.by_vmid
+    by_target = session.once((_read_jobs_by_target,), partial(_read_jobs_by_target, session))
+    jobs = [job for target in new for job in by_target.get(target, ()) if job.guest in guests]
     coming, unread = _read_coming_copies(session, resources, guests, jobs)
     if coming:
         # Their volumes grow.
@@ -84,6 +86,10 @@ def count_first_copies(
     for pool, need in claimed_space(session, state, {plan.guest.vmid for plan in plans}, jobs).items():
         found.taken[pool] = found.taken.get(pool, SpaceNeed()) + need
     return found
+
+
+def _read_jobs_by_target(session: Session) -> dict[str, list[ReplicationJob]]:
+    return group_by_key((job.target, job) for job in read.replication_jobs(session))
 
 
 def claimed_space(

@@ -11,6 +11,7 @@ from functools import partial
 from typing import Any
 
 from ...api.errors import NotFound
+from ...api.read import parsed_config
 from ...common.ignoring import log_ignored
 from ...model.cluster.resources import Guest, Resources
 from ...model.guests.guest_config import (
@@ -65,7 +66,7 @@ class GuestReading:
         answer, rows = self._fetch_config(guest)
         if answer is None:
             return
-        config = with_pending_changes(parse_guest_config(guest.vmid, guest.type, guest.node, answer), answer, rows)
+        config = with_pending_changes(parsed_config(self.reader.session(), guest, answer), answer, rows)
         if config.snapshot is not None:
             config = replace(config, snapshot_disks=self._read_snapshots(guest))
         if is_controller(config.name, config.nics):

@@ -8,6 +8,7 @@ from collections import Counter
 from dataclasses import replace
 from typing import NamedTuple
 
+from ...common.indexed import Indexed
 from ..state import ClusterState
 from ..storage.storage_types import ZFS
 from ..storage.storages import Storage, StorageStatus
@@ -55,7 +56,7 @@ def statuses_after(state: ClusterState, before: Footprint, after: Footprint) -> 
         size = taken[_place(storage, status.node)] if storage is not None and status.active else 0
         return replace(status, used=status.used + size, avail=max(0, status.avail - size)) if size else status
 
-    return tuple(map(changed, state.storage_status))
+    return Indexed(map(changed, state.storage_status)) if taken else state.storage_status
 
 
 def _place(storage: Storage, node: str) -> Place:

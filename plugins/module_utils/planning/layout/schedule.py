@@ -22,17 +22,15 @@ class GuestSteps:
     """All steps of one guest. It holds what they need from the first to the last, so it never waits without failover.
 
     :ivar holds: what it cannot share, each with its user: the guest, or the node that runs its jobs.
+    :ivar moves: whether it migrates or moves disks.
     :ivar after: the earlier guests that make room for it, or on which it depends.
     """
 
     vmid: int
     steps: Sequence[JudgedStep]
     holds: Mapping[str, object]
+    moves: bool
     after: frozenset[GuestSteps]
-
-    @property
-    def moves(self) -> bool:
-        return any(judged.step.moves for judged in self.steps)
 
     @property
     def exposes(self) -> bool:
@@ -67,7 +65,8 @@ def schedule_guests(guests: Iterable[JudgedGuest], narrow: Collection[str]) -> l
         takes = {place for place, _disk in ever - footprints[0].keys()}
         after = frozenset(earlier[vmid]).union(*(givers[place] for place in takes))
         after = after.union(*(earlier[relative] for relative in relatives))
-        planned.append(GuestSteps(vmid, steps, _holds(vmid, steps, narrow), after=after))
+        moves = any(judged.step.moves for judged in steps)
+        planned.append(GuestSteps(vmid, steps, _holds(vmid, steps, narrow), moves=moves, after=after))
         earlier[vmid].append(planned[-1])
         for given in {place for place, _disk in ever - footprints[-1].keys()}:
             givers[given].append(planned[-1])
@@ -109,9 +108,11 @@ def next_guests(left: Collection[GuestSteps], running: Collection[GuestSteps], p
     for entry in left:
         if count == MOST_AT_ONCE:
             return
-        if entry in running or any(held.get(name, user) != user for name, user in entry.holds.items()):
+        if entry in running or (parallel and moving >= parallel and entry.moves):
             continue
-        if (parallel and moving >= parallel and entry.moves) or any(other in left for other in entry.after):
+        if any(held.get(name, user) != user for name, user in entry.holds.items()):
+            continue
+        if any(other in left for other in entry.after):
             continue
         held |= entry.holds
         count, moving = count + 1, moving + entry.moves
