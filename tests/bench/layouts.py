@@ -7,7 +7,9 @@ Durations are simulated. CPU time is that of the module, without the lab's.
 
 from __future__ import annotations
 
+import gc
 import json
+import math
 import time
 from collections import Counter
 from collections.abc import Mapping, Sequence
@@ -16,7 +18,7 @@ from unittest import mock
 
 from pve_lab.guests.replication.jobs import jobs, of_guest
 from pve_lab.guests.replication.status import state_of
-from tests.helpers.by_token import succeeds
+from tests.helpers.by_token import succeeds, task
 from tests.helpers.client import Answer, Lab
 from tests.helpers.wire import scratch
 
@@ -34,6 +36,7 @@ def measure(tiny: bool = False) -> dict[str, float]:
             **_leave_nfs(2 if tiny else 20),
             **_add_replicas(2 if tiny else 24),
             **_idle(*((2, 4) if tiny else (500, 5000))),
+            **_changes_among(*((8, 2) if tiny else (5000, 500))),
             **_plan(4 if tiny else 500),
         }
 
@@ -75,7 +78,7 @@ def _add_replicas(count: int) -> dict[str, float]:
 
 
 def _idle(few: int, many: int) -> dict[str, float]:
-    """HA-managed guests on 32 nodes have their node, storage and replica."""
+    """Guests on 32 nodes have their node, storage and replica."""
     costs = []
     for count in (few, many):
         places = _places(count, min(count, 32))
@@ -83,11 +86,41 @@ def _idle(few: int, many: int) -> dict[str, float]:
             f"g{vmid}": {"node": node, "storage": "tank", "replicas": [other]} for vmid, (node, other) in places.items()
         }
         result, cost = _cost(_lab(places, {"disk": "tank:4G"}, is_replicated=True), layouts=layouts)
-        assert not result["changed"]
+        assert not result["changed"] and not result.get("failed")
         costs.append(cost)
     small, large = costs
     figures = {f"layouts_idle_{name}_{many}": round(large[name], 1) for name in large}
     return figures | {f"layouts_idle_{name}_{many}_over_{few}": round(large[name] / small[name], 1) for name in large}
+
+
+def _changes_among(count: int, changing: int) -> dict[str, float]:
+    """HA-managed guests on 32 nodes have a replica and our HA rule. All are listed, and some get a new entry."""
+    places = _places(count, min(count, 32))
+    lab = _lab(places, {"ha": True, "disk": "tank:4G"}, is_replicated=True)
+    for nodes in sorted(set(places.values())):
+        sids = ",".join(f"vm:{vmid}" for vmid in places if places[vmid] == nodes)
+        rule = {"rule": f"replicas-{'-'.join(nodes)}", "type": "node-affinity", "nodes": ",".join(nodes), "strict": 1}
+        lab.post("/cluster/ha/rules", rule | {"resources": sids})
+    idle = {
+        f"g{vmid}": {"node": node, "storage": "tank", "replicas": [node, other]}
+        for vmid, (node, other) in places.items()
+    }
+    migrating = {name: entry | {"node": entry["replicas"][1]} for name, entry in list(idle.items())[:changing]}
+    # Without SSH, nobody can see whether the disks have snapshots of other tools.
+    refused = {name: entry | {"storage": "nas", "replicas": []} for name, entry in migrating.items()}
+    moving = {name: entry | {"accept": ["zfs-snapshots-unknown"]} for name, entry in refused.items()}
+    plans = {"idle": {}, "changes": migrating, "refusals": refused, "disk_moves": moving}
+
+    # Other programs slow a process down, so the plans take turns, and the best time of each counts.
+    seconds = dict.fromkeys(plans, math.inf)
+    for name, entries in [*plans.items()] * 3:
+        result, cost = _cost(lab, layouts=idle | entries, check=True)
+        outcome = "failed" if entries is refused else "changed"
+        assert [guest for guest, row in result["guests"].items() if row.get(outcome)] == list(entries)
+        seconds[name] = min(seconds[name], cost["cpu_s"])
+    idle_s = seconds.pop("idle")
+    figures = {f"layouts_{changing}_{name}_over_idle": round(value / idle_s, 2) for name, value in seconds.items()}
+    return {f"layouts_idle_with_ha_cpu_s_{count}": round(idle_s, 1), **figures}
 
 
 def _plan(count: int) -> dict[str, float]:
@@ -180,8 +213,12 @@ def _cost(lab: Lab, **options: Any) -> tuple[Options, dict[str, float]]:
         cost["cpu_s"] -= time.process_time() - began
         return answer
 
+    # The garbage collector would search the lab's objects at the module's cost.
+    gc.collect()
+    gc.freeze()
     with mock.patch.object(lab, "request", counting):
         began = time.process_time()
-        result = succeeds(lab, "guest_layout", shells=False, **options)
+        result = task(lab, "guest_layout", shells=False, **options)
         cost["cpu_s"] += time.process_time() - began
+    gc.unfreeze()
     return result, cost

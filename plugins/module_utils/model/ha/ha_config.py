@@ -6,12 +6,13 @@ from __future__ import annotations
 
 import hashlib
 import re
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
 from ...common.codec import UNSAVED, from_api_row
 from ...common.grouped import group_by_key
+from ...common.indexed import Indexed
 from ...common.names import NodeName, RuleName, Sentence
 from ...common.propstring import parse_bool, parse_list
 
@@ -247,20 +248,25 @@ def rivals_of(sid: str, rules: Iterable[HaRule], together: Mapping[str, frozense
     return frozenset(rivals - own)
 
 
-def applied_rules(rules: Collection[HaRule]) -> Iterator[tuple[str, HaRule]]:
-    """Yield each resource with each of its rules. Partners inherit a node affinity rule, which the API omits."""
+def rules_by_resource(rules: Collection[HaRule]) -> dict[str, tuple[HaRule, ...]]:
+    """Return the rules of each resource. Partners inherit a node affinity rule, which the API omits."""
     together = partner_groups(rules)
+    found: dict[str, tuple[HaRule, ...]] = {}
     for rule in rules:
         sids = set(rule.sids)
         if rule.type == NODES:
-            sids.update(*(together.get(sid, ()) for sid in rule.sids))
-        for sid in sids:
-            yield sid, rule
+            sids.update(*(together[sid] for sid in together.keys() & sids))
+        # Most resources have one rule, which hundreds of others have too. They share a tuple, and its index.
+        members: dict[str, tuple[HaRule, ...]] = dict.fromkeys(sids, Indexed([rule]))
+        for sid in members.keys() & found.keys():
+            members[sid] = (*found[sid], rule)
+        found |= members
+    return found
 
 
 def rules_applied_to(sid: str, rules: Collection[HaRule]) -> tuple[HaRule, ...]:
     """Return the rules of one resource, with those that it inherits."""
-    return tuple(rule for member, rule in applied_rules(rules) if member == sid)
+    return rules_by_resource(rules).get(sid, ())
 
 
 def fails_back(resource: HaResource | None, rules: Iterable[HaRule]) -> bool:

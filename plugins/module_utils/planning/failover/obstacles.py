@@ -6,7 +6,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
-from functools import cached_property
+from functools import cache, cached_property
 
 from ...checks import devices, network, node_dependencies
 from ...checks.judge import judge_start
@@ -42,6 +42,7 @@ class StartObstacles:
         self._read = read
         self._list_scripts = list_scripts
         self._as_root: dict[str, MoveBuilder | None] = {}
+        self._answers = cache(self._judge)
 
     @cached_property
     def _state(self) -> ClusterState:
@@ -52,6 +53,9 @@ class StartObstacles:
         return MoveBuilder(self._state, Options(), {})
 
     def __call__(self, vmid: int, name: str) -> tuple[StartObstacle, ...]:
+        return self._answers(vmid, name)
+
+    def _judge(self, vmid: int, name: str) -> tuple[StartObstacle, ...]:
         state = self._state
         guest, config, node = state.guest(vmid), state.config(vmid), state.node(name)
         if guest is None or config is None or node is None or guest.node == name:

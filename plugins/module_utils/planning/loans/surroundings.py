@@ -15,10 +15,10 @@ from ...model.ha.ha_config import (
     HaResource,
     HaRule,
     allowed_nodes,
-    applied_rules,
     fails_back,
     partner_groups,
     rivals_of,
+    rules_by_resource,
 )
 from ...model.ha.maintenance import Maintenance
 from ...model.records import recovery
@@ -73,8 +73,8 @@ class Surroundings:
         return frozenset(filter(self.seen.node, cordoned_nodes(self.records))) - self.released
 
     @cached_property
-    def _rules(self) -> dict[str, list[HaRule]]:
-        return group_by_key(applied_rules(self.rules))
+    def _rules(self) -> dict[str, tuple[HaRule, ...]]:
+        return rules_by_resource(self.rules)
 
     @cached_property
     def _partner_groups(self) -> dict[str, frozenset[str]]:
@@ -87,7 +87,7 @@ class Surroundings:
         return {(record.subject, debt.vmid): debt.node for record in drains for debt in record.away}
 
     def rules_of(self, guest: Guest) -> list[HaRule]:
-        return self._rules.get(guest.sid, [])
+        return list(self._rules.get(guest.sid, ()))
 
     def partner_group(self, sid: str) -> frozenset[str]:
         """Return a resource with those that HA keeps together with it."""
