@@ -56,7 +56,8 @@ def test_a_job_whose_data_cannot_fit_is_refused_unless_a_replica_was_kept():
     assert (refused.result["failure"]["kind"], refused.writes) == ("blocked", [])
     assert "has 10 GiB free, 100 GiB needed for scsi0 of 100 db" in refused.result["msg"]
     cluster.cluster.storages.alloc("tank", "pve2", Volume("vm-100-disk-0", "images", "raw", 2**30, 0, 100))
-    warnings = call(cluster, "replication_job", COMMANDS["replication_job"]).result["warnings"]
+    consenting = COMMANDS["replication_job"] | {"accept": ["replica-newer-data"]}
+    warnings = call(cluster, "replication_job", consenting).result["warnings"]
     assert any("(replica-space)" in warning for warning in warnings)
 
 
