@@ -50,14 +50,20 @@ def test_each_guest_has_a_line_without_what_would_cause_a_step():
     assert "With replicas: [pve1, pve2], the first run would restrict HA to pve1 and pve2." in text
 
 
-def test_the_file_claims_no_later_disk_and_no_later_replica():
+@pytest.mark.parametrize("seconds", [0, 300])
+def test_the_file_claims_no_later_disk_and_no_later_replica(seconds):
     lab = cluster({100: ON_ZFS, 101: VM | {"node": "pve2"}})
     layouts, _text = exported(lab)
     lab.post("/cluster/replication", {"id": "100-0", "target": "pve2", "type": "local"})
     lab.post("/nodes/pve2/qemu/101/config", {"scsi1": "tank:1"})
-    lab.advance(300)
+    lab.advance(seconds)
     with scratch():
         assert not succeeds(lab, "guest_layout", layouts=layouts)["changed"]
+
+
+def test_a_guest_keeps_its_entry_while_the_node_of_its_replica_is_dead():
+    layouts, _text = exported(kill(cluster({100: GUESTS[100]}), "pve2"))
+    assert layouts["web"]["node"] == "pve1"
 
 
 def test_another_node_among_the_replicas_costs_no_copy():
