@@ -4,7 +4,7 @@
 
 namespace: pve
 name: mobility
-version: 2.2.0
+version: 2.3.0
 readme: README.md
 authors:
   - pve.mobility contributors

@@ -6,4 +6,4 @@ The lab is a witness: it shares no code with the collection, keeps its state the
 (configuration text, volumes, task logs) and answers as the recorded exchanges of a genuine cluster do.
 """
 
-__version__ = "2.2.0"
+__version__ = "2.3.0"

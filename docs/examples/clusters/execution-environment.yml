@@ -17,7 +17,7 @@ dependencies:
     package_pip: ansible-runner
   galaxy:
     collections:
-      - name: archives/pve-mobility-2.2.0.tar.gz
+      - name: archives/pve-mobility-2.3.0.tar.gz
         type: file
 additional_build_files:
-  - {src: pve-mobility-2.2.0.tar.gz, dest: archives}
+  - {src: pve-mobility-2.3.0.tar.gz, dest: archives}

@@ -20,7 +20,7 @@ from ..common.ignoring import ignoring
 from ..model.cluster.unknown import REPORTED
 from .stores import state_folder
 
-COLLECTION_VERSION = "2.2.0"
+COLLECTION_VERSION = "2.3.0"
 """The version in galaxy.yml, which a module on another machine cannot read."""
 KEPT_FILES = 20
 LONGEST_FAILURE = 20_000
