@@ -50,7 +50,8 @@ def check_rule_fits_replicas(state: ClusterState) -> Iterator[Finding]:
         yield FAILOVER_LOST.found(
             f"the HA rule {rule.id} lets HA recover {guest.label} on {join_with_and(wrong)}, which"
             f" {singular_or_plural(wrong, 'gets', 'get')} no replica",
-            f"take {guest.sid} out of that rule, so that the task keeps one for it, or add those nodes to replicas",
+            f"let that rule and replicas name the same nodes, or take {guest.sid} out of it, so that the task writes"
+            " a rule",
             guest=guest.vmid,
             nodes=sorted(replicas),
         ).unless_accepted()

@@ -12,6 +12,7 @@ from tests.helpers.client import Lab
 from tests.helpers.inprocess import Killed
 from tests.helpers.recovery_case import bring_back, job_states, kill, running
 from tests.helpers.wire import scratch
+from tests.integration.layout import many
 
 pytestmark = pytest.mark.plain_cluster("disks", "links", "limits", "versions")
 
@@ -227,3 +228,37 @@ def test_a_rule_that_names_a_node_without_a_new_disk_loses_it_until_the_copy():
     killed_at(lab, lambda path, _params: path.endswith("schedule_now"), guest="100", replicas=["pve2"])
     bring_back(kill(lab, seconds=600), seconds=400)
     assert running(lab) == [(100, "pve1")]
+
+
+@pytest.mark.parametrize("node", ["pve1", "pve2"])
+def test_a_replica_returns_to_the_rule_although_its_copy_was_already_running(node):
+    lab = cluster("tank", {"pve2": {"rate": 50, "last_sync": "never"}}, size={"size": "20G", "used": "20G"})
+    assert lab.get("/nodes/pve1/replication")[0]["pid"]
+    succeeds(lab, "guest_layout", guest="100", node=node, replicas=["pve1", "pve2"])
+    assert rule(lab) == "pve1,pve2" and running(lab) == [(100, node)]
+
+
+def test_a_rule_that_a_person_has_narrowed_to_one_node_does_not_wait_for_ever():
+    lab = cluster("tank", size={"size": "4G"})
+    narrowed = {"type": "node-affinity", "nodes": "pve1", "comment": "nodes that hold the replicas: pve1, pve2"}
+    lab.put("/cluster/ha/rules/replicas-pve1-pve2", narrowed)
+    succeeds(lab, "guest_layout", **WISH)
+    assert rule(lab) == "pve1" and not succeeds(lab, "status_info")["left_behind"]
+
+
+def test_a_move_pauses_its_job_again_if_another_task_has_taken_it_for_dead():
+    disks = {"rootfs": "tank:8G", "mp0": "tank:60G,mp=/a", "mp1": "tank:60G,mp=/b"}
+    lab = many.cluster({100: {"node": "pve1", "type": "ct", "replicate": {"pve2": {"schedule": "*/1"}}, **disks}})
+    send = lab.request
+
+    def request(method, path, params=None, **more):
+        answer = send(method, path, params, **more)
+        if path.endswith("/shutdown"):
+            with scratch(), mock.patch("socket.gethostname", lambda: "job-2"):
+                assert succeeds(lab, "drain_storage", storage="nfs", targets=["fast"])["changed"]
+        return answer
+
+    with mock.patch.object(lab, "request", request):
+        succeeds(lab, "move_disk", guest="100", disk=["all"], storage="fast", delete=True, allow_stop=True)
+    lab.advance(3600)
+    assert job_states(lab) == {"100-0": ("pve2", "enabled")} and len(lab.cluster.storages.volumes("fast", "pve2")) == 3

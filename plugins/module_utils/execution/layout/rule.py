@@ -9,7 +9,7 @@ each returns with its copy. Its comment has what any later task needs to finish 
 from __future__ import annotations
 
 from collections.abc import Collection
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 
 from ...api import read
@@ -25,7 +25,7 @@ from ...model.verdicts.replica import replicated_disks
 from ...planning.layout.rule import change_of_rule
 from ...planning.layout.steps import LayoutStep, Operation
 from ...planning.layout.wish import node_rule_of
-from ...planning.replication.failover import Copies, comment_of_rule, plan_failover
+from ...planning.replication.failover import Copies, comment_of_rule, is_behind, plan_failover
 from ...planning.replication.ha_rules import HaJudgement, RuleWish
 from ..locate import find_guest, read_resources
 from ..move.in_progress import find_move
@@ -112,6 +112,16 @@ class GuestRule:
             if rule is not None and (rule.awaited is not None or len(rule.nodes) == 1):
                 self._widen(rule, ha)
 
+    def waits_for_later_run(self, nodes: Collection[str]) -> bool:
+        """Return whether a job to these nodes works, but its last run began before the rule waited for one."""
+        if not self.has_changed and not any(rule.awaited for rule in self.plan.state.ha_rules):
+            return False
+        rule = our_rules(read_ha(self.session).rules).get(self.plan.guest.sid)
+        if rule is None or rule.awaited is None:
+            return False
+        jobs = read.replication_jobs(self.session, self._read_guest())
+        return any(is_behind(job, rule) for job in jobs if job.target in nodes and not (job.disabled or job.fail_count))
+
     @property
     def _may_follow(self) -> bool:
         """Whether the rule is ours, or will be. Following the disks is no reason to refuse a user."""
@@ -137,7 +147,7 @@ class GuestRule:
         nodes = frozenset({guest.node, *staying})
         copying = {*self.plan.layout.holders, *self.plan.replicas}
         awaited = copying.intersection(rule.usual_nodes) - nodes if rule is not None else ()
-        comment = comment_of_rule(rule, nodes, copying, self._read_time(), awaited)
+        comment = comment_of_rule(rule, nodes, copying, self._read_time(guest), awaited)
         self._write(self._change(guest, ha, RuleWish(guest.node, nodes, comment)), ha)
 
     def _widen(self, rule: HaRule, ha: HaSettings) -> None:
@@ -151,6 +161,8 @@ class GuestRule:
         if nodes.difference(rule.nodes):
             self._stand_ins |= nodes - wanted
             self._write(self._change(guest, ha, RuleWish(guest.node, nodes, comment)), ha)
+        elif rule.awaited is not None and replace(rule, comment=comment).awaited is None:
+            self._write(self._change(guest, ha, RuleWish(guest.node, frozenset(rule.nodes), comment)), ha)
 
     def _can_start(self, node: str) -> bool:
         return not why_no_start(self.plan.state, self.plan.guest.vmid, node, ())
@@ -162,7 +174,7 @@ class GuestRule:
         if earlier is not None and (step.awaited or len(step.nodes) == 1):
             since = earlier.since
         if rule is not None and not rule.nodes.keys().isdisjoint(step.awaited):
-            since = self._read_time()
+            since = self._read_time(guest)
         comment = comment_of_rule(rule, step.nodes, holders, since, step.awaited)
         return self._change(guest, ha, RuleWish(guest.node, frozenset(step.nodes), comment))
 
@@ -182,8 +194,9 @@ class GuestRule:
     def _read_guest(self) -> Guest:
         return find_guest(read_resources(self.session), str(self.plan.guest.vmid))
 
-    def _read_time(self) -> int:
-        now = read.cluster_time(self.session, None)
+    def _read_time(self, guest: Guest) -> int:
+        """The clock of the guest's node dates the runs of its jobs."""
+        now = read.cluster_time(self.session, guest.node)
         if now is None:
             raise MobilityError("The time of the cluster could not be read. Run this again.")
         return now
