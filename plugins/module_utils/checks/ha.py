@@ -37,6 +37,7 @@ RULE = Kind(
     plan_remedy="migrate the other resource first, or change the rule",
 )
 NODE_AFFINITY = Kind("ha-node-affinity", Severity.BLOCK)
+WIDEN_RULE = "run the task that manages its replicas again, which widens the rule once they are complete"
 PREFERRED = Kind("ha-preferred-node", Severity.WARN)
 PARTNERS = Kind("ha-partners", Severity.INFO, "nothing to do, but check that the target has room for all of them")
 STOPS = Kind("ha-would-stop", Severity.BLOCK)
@@ -264,10 +265,11 @@ def _check_node_affinity(move: MoveFacts, rule: HaRule) -> Iterator[Finding]:
         is_at_rest = _ha_state(move) in _AT_REST
         effect = f"keeps {guest.sid} on {nodes}" if rule.positive else f"bars {guest.sid} from {nodes}"
         when = " as soon as it is started" if is_at_rest else ""
+        remedy = WIDEN_RULE if rule.awaited else f"change the {kind}"
         yield NODE_AFFINITY.found(
             f"HA {kind} {rule.id} {effect}, so the HA manager would bring it back from {target}{when}",
-            f"choose another target, or change the {kind}",
-            plan_remedy=f"change the {kind}",
+            f"choose another target, or {remedy}",
+            plan_remedy=remedy,
             severity=Severity.WARN if is_at_rest else None,
             node=target,
             rule=rule.id,

@@ -103,6 +103,19 @@ def test_the_guest_fails_over_before_the_first_disk_arrives_and_after_each_copy(
     assert arrived(lab) == disks and [node for _vmid, node in running(lab)] in (["pve2"], ["pve3"])
 
 
+def test_a_move_says_that_its_guest_has_failed_over():
+    lab = cluster("nfs")
+    dies(lab, lambda: True)
+
+    def returns():
+        yield lab.engine.env.timeout(200)
+        lab.cluster.power_on(lab.cluster.nodes["pve1"])
+
+    lab.engine.spawn(returns())
+    lab.first_node = "pve2"
+    assert "has left pve1, as after a failover" in fails(lab, "guest_layout", **WISH)
+
+
 @BOTH
 @pytest.mark.parametrize("disks", [1, 2])
 def test_the_guest_waits_for_its_node_while_no_replica_has_a_disk(source, disks):
@@ -165,6 +178,7 @@ def test_priorities_and_a_narrowed_rule_survive_a_kill_while_the_guest_is_on_one
     wish = WISH | {"replicas": ["pve2", "pve3"]}
     killed_at(lab, lambda path, _params: path.endswith("schedule_now"), **wish)
     assert rule(lab) == "pve1:2"
+    assert "which widens the rule" in fails(lab, "drain", node="pve1")
     assert [found["id"] for found in succeeds(lab, "status_info")["left_behind"]] == ["ha-failover-lost"]
     options = (
         wish if finisher == "guest_layout" else {"rules": [{"replicas": ["pve1", "pve2", "pve3"]}], "ha": "create"}

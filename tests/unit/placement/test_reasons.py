@@ -99,7 +99,7 @@ def test_a_refusal_has_the_figures_of_its_node():
     why, ledger = TargetRefusals(()), Ledger({}, {"a": 3 * GIB}, {"a": GIB}, {("tank", "b"): GIB})
     why.memory("a", ResourceNeed(4 * GIB), ledger)
     why.storage("b", ResourceNeed(0, {"tank": 2 * GIB}), ledger)
-    why.rule("c")
+    why.rule("c", ())
     assert [found.message for (found,) in why.reasons.values()] == [
         "a has 2 GiB of memory available, and 4 GiB are needed",
         "tank has 1 GiB available on b, and 2 GiB are needed",
