@@ -276,3 +276,11 @@ def test_a_move_pauses_its_job_again_if_another_task_has_taken_it_for_dead():
         succeeds(lab, "move_disk", guest="100", disk=["all"], storage="fast", delete=True, allow_stop=True)
     lab.advance(3600)
     assert job_states(lab) == {"100-0": ("pve2", "enabled")} and len(lab.cluster.storages.volumes("fast", "pve2")) == 3
+
+
+def test_the_advice_after_a_failover_is_not_repeated_by_the_task_that_follows_it():
+    lab = kill(cluster("tank", size={"size": "4G"}), seconds=400)
+    job = {"guest": "100", "target": "pve1", "features": ["everyday"], "shells": False}
+    assert "enabled=false" in str(succeeds(lab, "replication_job", **job)["warnings"])
+    assert "enabled=false" not in str(succeeds(lab, "replication_job", **job, enabled=False)["warnings"])
+    assert job_states(lab) == {"100-0": ("pve1", "disabled")}
