@@ -284,3 +284,17 @@ def test_the_advice_after_a_failover_is_not_repeated_by_the_task_that_follows_it
     assert "enabled=false" in str(succeeds(lab, "replication_job", **job)["warnings"])
     assert "enabled=false" not in str(succeeds(lab, "replication_job", **job, enabled=False)["warnings"])
     assert job_states(lab) == {"100-0": ("pve1", "disabled")}
+
+
+@pytest.mark.parametrize("module", ["replication_policy", "apply"])
+def test_a_rule_gains_no_node_while_the_state_of_its_job_is_unknown(module):
+    lab = cluster("tank", {"pve2": {"rate": 1, "last_sync": "never"}}, nodes=("pve1",))
+    kill(lab, seconds=60).first_node = "pve2"
+    rules = [{"replicas": ["pve1", "pve2"], "rate": 1}]
+    options = {"rules": rules, "ha": "create"}
+    task(
+        lab,
+        module,
+        **{"wanted": {"replication_rules": rules, "replication_ha": "create"}} if module == "apply" else options,
+    )
+    assert rule(lab) == "pve1"

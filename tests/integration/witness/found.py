@@ -36,6 +36,8 @@ FOUND = (
     # Other ways in which a node without a watchdog, or the guest of a drain, got lost.
     "upgrade-stay/sh:install/source-corosync/*",
     "drain-restart/post:ha.vm:104.relocate/source-network/repeat",
+    # A disk move locks a guest that HA is about to shut down.
+    "guest_layout-pools/wait:101-0.replicates/shutdown/nobody",
     # An owed start is forgotten.
     "drain-restart/post:pve1.104.shutdown/dies+reboot/abandon",
     "drain-stop/post:pve1.105.shutdown/source-network/abandon",

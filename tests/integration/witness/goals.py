@@ -56,6 +56,21 @@ def replicated_to(node, cluster):
                 yield vmid, f"has no replica on {node}"
 
 
+def paired(vmid, nodes, cluster):
+    """Two nodes have the guest's data, and HA may use both. Such a wish does not say on which of them it runs.
+
+    While a recovery holds the job, no copy can be made. HA must then not be sent to a node without one.
+    """
+    (other,) = set(nodes) - {cluster.guest(vmid).node}
+    allowed = {node for rule in all_rules(cluster).values() for node in rule.nodes}
+    if not any("held by the recovery" in job.values.get("comment", "") for job in jobs(cluster).values()):
+        yield from replicated_to(other, cluster)
+        if allowed != set(nodes):
+            yield vmid, f"is allowed on {sorted(allowed)}"
+    elif other in allowed and not all(cluster.storages.find(disk.volid, other) for disk in disks(cluster, vmid)):
+        yield vmid, f"is allowed on {other}, which lacks its disks"
+
+
 def _is_working(job):
     """A job that is marked for removal sends nothing, and goes when its nodes are online."""
     return not job.disabled and not job.removal

@@ -152,7 +152,7 @@ def changing_pools(name):
 def giving_a_failover(name, run):
     """Return the first replica of an HA-managed VM, with its rule."""
     layout = cluster(HA_VM, upgrade=None) | {"guests": {HA_VM: GUESTS[HA_VM] | {"disk": "tank:1G"}}}
-    goal = partial(goals.laid_out, {HA_VM: {"node": SOURCE, "storage": "tank", "replicas": [TARGET]}})
+    goal = partial(goals.paired, HA_VM, (SOURCE, TARGET))
     rules = (f"replicas-{SOURCE}", f"replicas-{SOURCE}-{TARGET}")
     return Scene(name, layout, run, goal, wished=tuple(Harm("setting", (rule, "rule")) for rule in rules))
 
