@@ -59,6 +59,9 @@ class Api:
             "/nodes/pve1/tasks": [{"upid": TASK, "status": "RUNNING"}],
         } | changes
 
+    def once(self, _key, read):
+        return read()
+
     def get(self, path: str, params: dict[str, Any] | None = None, fresh: float = 0.0) -> Any:
         if path.endswith("/log"):
             assert params is not None
