@@ -252,12 +252,15 @@ def test_a_replica_returns_to_the_rule_although_its_copy_was_already_running(nod
     assert rule(lab) == "pve1,pve2" and running(lab) == [(100, node)]
 
 
-def test_a_rule_that_a_person_has_narrowed_to_one_node_does_not_wait_for_ever():
+@pytest.mark.parametrize("wish", [WISH, {"guest": "100", "storage": "fast"}])
+def test_a_rule_that_a_person_has_narrowed_to_one_node_stays_so_and_stops_waiting(wish):
     lab = cluster("tank", size={"size": "4G"})
     narrowed = {"type": "node-affinity", "nodes": "pve1", "comment": "nodes that hold the replicas: pve1, pve2"}
     lab.put("/cluster/ha/rules/replicas-pve1-pve2", narrowed)
-    succeeds(lab, "guest_layout", **WISH)
-    assert rule(lab) == "pve1" and not succeeds(lab, "status_info")["left_behind"]
+    succeeds(lab, "guest_layout", **wish)
+    assert not succeeds(lab, "status_info")["left_behind"]
+    succeeds(lab, "replication_policy", rules=[{"replicas": ["pve1", "pve2"]}], ha="create")
+    assert rule(lab) == "pve1"
 
 
 def test_a_move_pauses_its_job_again_if_another_task_has_taken_it_for_dead():

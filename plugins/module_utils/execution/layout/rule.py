@@ -155,7 +155,10 @@ class GuestRule:
         jobs = [job for job in read.replication_jobs(self.session, guest) if not job.removing]
         wanted = {*rule.usual_nodes, *(layout.holders if layout.names_replicas else ())}
         copies = Copies.of(guest.node, jobs, jobs, rule=rule)
-        if not layout.names_replicas or not wanted.isdisjoint(copies.complete):
+        if not layout.names_replicas:
+            # The comment has to remember the nodes that a person has taken out.
+            jobs = [job for job in jobs if job.target in wanted or rule.has_lost(job.target)]
+        elif not wanted.isdisjoint(copies.complete):
             jobs = [job for job in jobs if job.target in wanted]
         nodes, _may_go, comment = plan_failover(Copies.of(guest.node, jobs, jobs, rule=rule), rule, self._can_start)
         if nodes.difference(rule.nodes):
