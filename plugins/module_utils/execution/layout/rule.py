@@ -97,7 +97,7 @@ class GuestRule:
         is_on_zfs = storage is not None and storage.type == ZFS and not storage.shared
         if not (is_on_zfs and disk.replicable and self.plan.layout.replicas) or disk.volid in self._arrived:
             return
-        # A run that has begun since an earlier disk arrived lacks this one. Without a job, there is none.
+        # A run that has started since an earlier disk arrived lacks this one. Without a job, there is none.
         if self.has_jobs or not self._arrived:
             self._narrow(staying=())
         self._arrived.add(disk.volid)
