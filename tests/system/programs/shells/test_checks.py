@@ -6,6 +6,7 @@ import json
 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.host import Output, ScriptHost
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.provided import is_defined
+from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot import scripts
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.discs import (
     monitor_command,
     mounts_command,
@@ -149,3 +150,14 @@ def test_the_shell_shows_the_data_of_thin_volumes(start):
     root = start(lab).roots["pve1"]
     host = ScriptHost("pve1", lambda script: Output(0, root.sh(script)))
     assert list_thin_volumes(host, "pve1")["pve/vm-100-disk-0"].used // 2**20 == 1024
+
+
+def test_the_shell_lists_the_scripts_of_a_node(start, monkeypatch):
+    local = {"type": "dir", "path": "/var/lib/vz", "content": "iso,snippets"}
+    volumes = [{"storage": "local", "node": "pve1", "volume": name} for name in ("snippets/hook.sh", "iso/data.iso")]
+    lab = Lab.from_dict({"nodes": ["pve1"], "storages": {"local": local}, "volumes": volumes})
+    root = start(lab).roots["pve1"]
+    host = ScriptHost("pve1", lambda script: Output(0, root.sh(script)))
+    host.prove = lambda _session, _node: "pve1"
+    monkeypatch.setattr(scripts, "ask_shell", lambda _session, _node, ask: ask(host))
+    assert scripts.list_scripts(None, "pve1", ["local"]) == ["local:snippets/hook.sh"]
