@@ -28,7 +28,7 @@ _LASTING = frozenset(
     )
 )
 """Maintenance mode, a lack of memory, an unplugged device and an inserted ISO pass, and must not change a rule."""
-ListScripts = Callable[[str, list[str]], list[str] | None]
+ListScripts = Callable[[str, list[str]], list[str] | None]  # pylint: disable=unsupported-binary-operation
 
 
 class StartObstacles:

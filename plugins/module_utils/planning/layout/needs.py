@@ -74,7 +74,7 @@ class ChangeOf:
         return any(_layout_in(state, vmid) != layout for vmid, layout in self.before.items())
 
 
-Need = FreeMemory | FreeSpace | ChangeOf
+Need = FreeMemory | FreeSpace | ChangeOf  # pylint: disable=unsupported-binary-operation
 NEVER = ChangeOf({})
 """The need of a refusal that no other guest is known to end."""
 
