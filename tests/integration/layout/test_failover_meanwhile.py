@@ -6,6 +6,7 @@ from unittest import mock
 
 import pytest
 
+from ansible_collections.pve.mobility.plugins.module_utils.execution.layout.rule import GuestRule
 from pve_lab.guests.drives import drives
 from tests.helpers.by_token import fails, succeeds, task
 from tests.helpers.client import Lab
@@ -301,3 +302,11 @@ def test_a_rule_gains_no_node_while_the_state_of_its_job_is_unknown(module):
         **{"wanted": {"replication_rules": rules, "replication_ha": "create"}} if module == "apply" else options,
     )
     assert rule(lab) == "pve1"
+
+
+def test_a_copy_that_does_not_start_after_the_time_in_the_rule_is_made_again():
+    lab = cluster("tank", size={"size": "4G"})
+    read_time = GuestRule._read_time
+    with mock.patch.object(GuestRule, "_read_time", lambda *given: read_time(*given) + 60):
+        succeeds(lab, "guest_layout", **WISH)
+    assert rule(lab) == "pve1,pve2"
