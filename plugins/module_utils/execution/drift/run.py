@@ -93,6 +93,11 @@ class ApplyStep:
         """The first step that this one waits for and that is not done, or None."""
         return next((step for step in self.after if step.state != DONE), None)
 
+    @property
+    def is_due(self) -> bool:
+        """Whether the step is planned, and all steps that it waits for are done."""
+        return self.state == PLANNED and self.unmet_dependency is None
+
     def as_dict(self) -> dict[str, Any]:
         needs = [word for word in ALLOWANCES if word in self.needs]
         facts = {name: getattr(self, name) for name in ("area", "what", "state", "why", "bytes")}
