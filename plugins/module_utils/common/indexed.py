@@ -37,7 +37,9 @@ class Indexed(tuple[Item, ...]):
         Only these are indexed again. So in no index may one of the other items have a key in common with them.
         """
         after = cls(items)
-        for make_index, index in earlier.indexes.items() if isinstance(earlier, Indexed) else ():
+        if not isinstance(earlier, Indexed):
+            return after
+        for make_index, index in earlier.indexes.items():
             patched = dict(index)
             for key in make_index(old):
                 del patched[key]

@@ -25,7 +25,8 @@ def relatives_of(state: ClusterState, guest: Guest) -> set[int]:
     if guest.template:
         vmids.update(state.clones_of(guest.vmid))
     config = state.config(guest.vmid)
-    for disk in config.disks if config is not None else ():
+    disks = config.disks if config is not None else ()
+    for disk in disks:
         if disk.base and (template := owner_of(f"{disk.storage}:{disk.base}")):
             vmids.add(template)
     return vmids
