@@ -313,28 +313,21 @@ def test_a_rule_gains_no_node_while_the_state_of_its_job_is_unknown(module):
     assert rule(lab) == "pve1"
 
 
-@pytest.mark.parametrize("release", [8.4, 9.2])
-def test_apply_restricts_all_guests_before_it_waits_and_frees_each_with_its_copy(release):
-    def guest(size, **jobs):
-        disks = {"scsi0": {"storage": "tank", "size": size, "used": size}}
-        return {"node": "pve1", "memory": "1G", "ha": True, "disks": disks, "replicate": jobs}
-
-    slow = {"last_sync": "never", "rate": 50}
-    guests = {100: guest("4G", pve3=slow), 101: guest("200G", pve2=slow), 102: guest("200G", pve4=slow)}
-    storages = {"tank": {"type": "zfspool", "pool": "tank", "sparse": True, "size": "2T"}}
-    described = {"nodes": ["pve1", "pve2", "pve3", "pve4", "pve5"], "node_defaults": {"release": release}}
-    lab = Lab.from_dict(described | {"storages": storages, "guests": guests, "ha": {"settled": True}})
-    rules = [{"guests": {"vmids": [vmid]}, "replicas": ["pve1", *guests[vmid]["replicate"]]} for vmid in guests]
-    dies(lab, lambda: lab.cluster.storages.find("tank:vm-100-disk-0", "pve3"), after_s=200)
-    task(lab, "apply", wanted={"replication_rules": rules, "replication_ha": "create"})
-    lab.advance(600)
-    assert running(lab) == [(100, "pve3")]
-    assert [lab.cluster.guest(vmid).node for vmid in (101, 102)] == ["pve1", "pve1"]
-
-
 def test_a_copy_that_does_not_start_after_the_time_in_the_rule_is_made_again():
     lab = cluster("tank", size={"size": "4G"})
     read_time = GuestRule._read_time
     with mock.patch.object(GuestRule, "_read_time", lambda *given: read_time(*given) + 60):
         succeeds(lab, "guest_layout", **WISH)
     assert rule(lab) == "pve1,pve2"
+
+
+def test_a_layout_goes_on_if_the_replica_that_is_to_go_dies_during_the_move():
+    lab = cluster("tank", size={"size": "40G", "used": "40G"})
+
+    def dies_soon():
+        yield lab.engine.env.timeout(10)
+        lab.cluster.power_off(lab.cluster.nodes["pve2"])
+
+    lab.engine.spawn(dies_soon())
+    succeeds(lab, "guest_layout", **WISH | {"replicas": ["pve3"]})
+    assert rule(lab) == "pve1,pve3" and is_complete_on(lab, "pve3")

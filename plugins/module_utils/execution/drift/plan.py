@@ -30,7 +30,7 @@ from .debts import apply_record_of
 from .disks import StorageRemovalSteps
 from .failovers import HeldRemovals
 from .ha_placement import disabling_step, ha_rule_steps, outdated_rules, refused_rules
-from .ha_replicas import ha_steps
+from .ha_replicas import RuleSteps
 from .placement import placement_steps
 from .repairs import RepairSteps
 from .replicas import ReplicaSteps
@@ -123,7 +123,8 @@ class _Planner:
         :param only: the VMIDs of the guests to plan for; None for all.
         """
         run, seen = self.run, self.run.seen
-        jobs = ReplicaSteps(run, self._found, self._held)
+        rule_steps = RuleSteps(run)
+        jobs = ReplicaSteps(run, self._found, self._held, rule_steps)
         for item in compare_replicas(self._found, seen.rules, seen.wanted.exact):
             if item.drifted and (only is None or item.guest.vmid in only):
                 jobs.add(item, self._awaited.get(item.guest.vmid, ()))
@@ -136,7 +137,7 @@ class _Planner:
         for node, steps in jobs.removals_by_node().items():
             self._removals.setdefault(node, []).extend(steps)
         vmids = [vmid for vmid in seen.rules if only is None or vmid in only]
-        rules = self._plan_ha_rules(vmids) if seen.wanted.ha else []
+        rules = self._plan_ha_rules(rule_steps, vmids) if seen.wanted.ha else []
         jobs.judge_risks(self._found.state)
         self.steps += [*jobs.steps, *rules]
 
@@ -146,9 +147,9 @@ class _Planner:
         repairs.add()
         self.steps += repairs.steps.values()
 
-    def _plan_ha_rules(self, vmids: Sequence[int]) -> list[ApplyStep]:
+    def _plan_ha_rules(self, rule_steps: RuleSteps, vmids: Sequence[int]) -> list[ApplyStep]:
         judgement = ha_judgement(self._found, vmids)
-        steps = ha_steps(self.run, judgement, self._awaited)
+        steps = rule_steps.plan(judgement, self._awaited)
         made = list(zip(judgement.proposals, steps, strict=False))
         if any(step.why for _proposal, step in made):
             return steps

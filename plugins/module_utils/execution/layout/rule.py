@@ -112,15 +112,18 @@ class GuestRule:
             if rule is not None and (rule.awaited is not None or len(rule.nodes) == 1):
                 self._widen(rule, ha)
 
-    def waits_for_later_run(self, nodes: Collection[str]) -> bool:
-        """Return whether a job to these nodes works, but its last run began before the rule waited for one."""
-        if not self.has_changed and not any(rule.awaited for rule in self.plan.state.ha_rules):
-            return False
+    def nodes_behind(self, nodes: Collection[str]) -> tuple[str, ...]:
+        """Return those of the nodes whose jobs can run, but last began before the rule waited for that."""
+        if not nodes or not (self.has_changed or any(rule.awaited for rule in self.plan.state.ha_rules)):
+            return ()
         rule = our_rules(read_ha(self.session).rules).get(self.plan.guest.sid)
         if rule is None or rule.awaited is None:
-            return False
-        jobs = read.replication_jobs(self.session, self._read_guest())
-        return any(is_behind(job, rule) for job in jobs if job.target in nodes and not (job.disabled or job.fail_count))
+            return ()
+        seen = read_resources(self.session)
+        reachable = {node.name for node in seen.nodes if node.name in nodes and node.status != "offline"}
+        jobs = read.replication_jobs(self.session, find_guest(seen, str(self.plan.guest.vmid)))
+        working = (job for job in jobs if job.target in reachable and not (job.disabled or job.fail_count))
+        return tuple(sorted(job.target for job in working if is_behind(job, rule)))
 
     @property
     def _may_follow(self) -> bool:

@@ -58,7 +58,7 @@ class JobWait:
     session: Session
     waiting: set[str]
     is_over: Callable[[ReplicationJob], bool]
-    after_some: Callable[[], object] = lambda: None
+    after_some: Callable[[], None] = lambda: None
     progress: Callable[[], list[Row]] = list
     every_s: float = POLL
     seen: dict[str, ReplicationJob] = field(default_factory=dict)

@@ -1,0 +1,87 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""While ``apply`` awaits first copies, a guest can fail over once it has one. Until then it waits for its node."""
+
+import pytest
+
+from tests.helpers.by_token import fails, succeeds, task
+from tests.helpers.client import Lab
+from tests.helpers.recovery_case import bring_back, running
+from tests.helpers.wire import scratch
+
+pytestmark = pytest.mark.plain_cluster("disks", "links", "limits", "versions")
+
+
+@pytest.fixture(autouse=True)
+def _own_folder():
+    with scratch():
+        yield
+
+
+def case(*copies, has_jobs=True, release=9.2):
+    """Return a lab and a file for HA-managed VMs from 100 on, each given as its node, its replica and its size."""
+    guests, rules = {}, []
+    for vmid, (node, target, size) in enumerate(copies, 100):
+        disks = {"scsi0": {"storage": "tank", "size": size, "used": size}}
+        jobs = {target: {"last_sync": "never", "rate": 50, "schedule": "*/15"}} if has_jobs else {}
+        guests[vmid] = {"node": node, "memory": "1G", "ha": True, "disks": disks, "replicate": jobs}
+        rules.append({"guests": {"vmids": [vmid]}, "replicas": [node, target], "rate": 50, "spread": False})
+    storages = {"tank": {"type": "zfspool", "pool": "tank", "sparse": True, "size": "2T"}}
+    # Tasks talk to the first node.
+    described = {"nodes": ["pve0", "pve1", "pve2", "pve3", "pve4"], "node_defaults": {"release": release}}
+    lab = Lab.from_dict(described | {"storages": storages, "guests": guests, "ha": {"settled": True}})
+    return lab, {"replication_rules": rules, "replication_ha": "create"}
+
+
+def after(lab, seconds, action):
+    def later():
+        yield lab.engine.env.timeout(seconds)
+        action()
+
+    lab.engine.spawn(later())
+
+
+def nodes_by_guest(lab):
+    return {sid: row["nodes"] for row in lab.get("/cluster/ha/rules") for sid in row["resources"].split(",")}
+
+
+@pytest.mark.parametrize("release", [8.4, 9.2])
+@pytest.mark.parametrize("has_jobs", [True, False])
+def test_a_guest_with_a_copy_fails_over_and_the_others_wait_for_their_node(has_jobs, release):
+    copies = ("pve1", "pve3", "4G"), ("pve1", "pve2", "200G"), ("pve1", "pve4", "200G")
+    lab, wanted = case(*copies, has_jobs=has_jobs, release=release)
+    after(lab, 400, lambda: lab.cluster.power_off(lab.cluster.nodes["pve1"]))
+    assert task(lab, "apply", wanted=wanted)["failed"]
+    lab.advance(600)
+    assert running(lab) == [(100, "pve3")]
+    bring_back(lab, seconds=600)
+    assert running(lab) == [(100, "pve3"), (101, "pve1"), (102, "pve1")]
+
+
+def test_each_step_has_its_own_timeout():
+    lab, wanted = case(("pve1", "pve2", "10G"), ("pve1", "pve3", "10G"))
+    succeeds(lab, "apply", wanted=wanted, timeout="400")
+    assert nodes_by_guest(lab) == {"vm:100": "pve1,pve2", "vm:101": "pve1,pve3"}
+
+
+def test_a_target_that_reboots_before_its_step_fails_nothing():
+    lab, wanted = case(("pve1", "pve2", "40G"), ("pve1", "pve3", "4G"))
+    after(lab, 100, lambda: lab.cluster.power_off(lab.cluster.nodes["pve3"]))
+    after(lab, 400, lambda: lab.cluster.power_on(lab.cluster.nodes["pve3"]))
+    succeeds(lab, "apply", wanted=wanted)
+    assert nodes_by_guest(lab) == {"vm:100": "pve1,pve2", "vm:101": "pve1,pve3"}
+
+
+def test_a_silent_node_only_fails_the_step_of_its_guest():
+    lab, wanted = case(("pve1", "pve2", "30G"), ("pve3", "pve4", "60G"))
+    after(lab, 100, lambda: lab.cluster.faults.add({"match": {"path": "^/nodes/pve3/"}, "effect": {"status": 595}}))
+    assert "pve3" in fails(lab, "apply", wanted=wanted)
+    assert nodes_by_guest(lab) == {"vm:100": "pve1,pve2", "vm:101": "pve3"}
+
+
+def test_a_guest_whose_job_cannot_be_created_gets_no_rule():
+    lab, wanted = case(("pve1", "pve2", "4G"), has_jobs=False)
+    creation = {"method": "POST", "path": "^/cluster/replication$"}
+    lab.cluster.faults.add({"match": creation, "effect": {"status": 500}})
+    assert "100 vm100" in fails(lab, "apply", wanted=wanted)
+    assert nodes_by_guest(lab) == {}
