@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """While ``apply`` awaits first copies, a guest can fail over once it has one. Until then it waits for its node."""
 
+from unittest import mock
+
 import pytest
 
 from tests.helpers.by_token import fails, succeeds, task
@@ -85,3 +87,63 @@ def test_a_guest_whose_job_cannot_be_created_gets_no_rule():
     lab.cluster.faults.add({"match": creation, "effect": {"status": 500}})
     assert "100 vm100" in fails(lab, "apply", wanted=wanted)
     assert nodes_by_guest(lab) == {}
+
+
+def test_a_rule_that_cannot_be_written_at_first_stops_no_copy():
+    lab, wanted = case(("pve1", "pve2", "10G"), has_jobs=False)
+    first_write = {"method": "POST", "path": "^/cluster/ha/rules$", "count": 1}
+    lab.cluster.faults.add({"match": first_write, "effect": {"status": 500}})
+    succeeds(lab, "apply", wanted=wanted)
+    assert nodes_by_guest(lab) == {"vm:100": "pve1,pve2"}
+
+
+def test_a_guest_is_restricted_once_its_silent_node_answers():
+    lab, wanted = case(("pve1", "pve2", "200G"), has_jobs=False)
+    send = lab.request
+
+    def request(method, path, params=None, **more):
+        answer = send(method, path, params, **more)
+        if (method, path) == ("POST", "/cluster/replication"):
+            fault = lab.cluster.faults.add({"match": {"path": "^/nodes/pve1/"}, "effect": {"status": 595}})
+            after(lab, 40, lambda: lab.cluster.faults.clear(fault.id))
+        return answer
+
+    after(lab, 300, lambda: lab.cluster.power_off(lab.cluster.nodes["pve1"]))
+    with mock.patch.object(lab, "request", request):
+        fails(lab, "apply", wanted=wanted)
+    assert nodes_by_guest(lab) == {"vm:100": "pve1"}
+
+
+def test_a_guest_does_not_wait_for_the_new_job_of_another_one():
+    lab, wanted = case(("pve1", "pve3", "10G"), ("pve2", "pve4", "200G"), has_jobs=False)
+    lab.post("/cluster/replication", {"id": "100-0", "type": "local", "target": "pve3", "rate": 50})
+    after(lab, 600, lambda: lab.cluster.power_off(lab.cluster.nodes["pve1"]))
+    task(lab, "apply", wanted=wanted, timeout="1200")
+    assert running(lab) == [(100, "pve3"), (101, "pve2")]
+
+
+def replaced(size):
+    """Return a lab in which VM 100 has a replica on pve3 and our rule, and a file that wants it on pve2 instead."""
+    lab, wanted = case(("pve1", "pve3", size))
+    succeeds(lab, "apply", wanted=wanted)
+    wanted["replication_rules"][0]["replicas"] = ["pve1", "pve2"]
+    return lab, wanted
+
+
+@pytest.mark.parametrize("has_new_job", [True, False])
+def test_the_old_replica_serves_until_the_new_one_is_complete(has_new_job):
+    lab, wanted = replaced("20G")
+    if has_new_job:
+        lab.post("/cluster/replication", {"id": "100-1", "type": "local", "target": "pve2", "rate": 50})
+    after(lab, 120, lambda: lab.cluster.power_off(lab.cluster.nodes["pve1"]))
+    fails(lab, "apply", wanted=wanted, allow=["removals"])
+    lab.advance(600)
+    assert running(lab) == [(100, "pve3")]
+
+
+def test_a_replica_is_replaced_although_the_old_job_has_run_after_the_long_first_copy():
+    lab, wanted = replaced("80G")
+    lab.delete("/cluster/ha/rules/replicas-pve1-pve3")
+    succeeds(lab, "apply", wanted=wanted, allow=["removals"])
+    assert [job["target"] for job in lab.get("/cluster/replication")] == ["pve2"]
+    assert nodes_by_guest(lab) == {"vm:100": "pve1,pve2"}

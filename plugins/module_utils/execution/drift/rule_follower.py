@@ -1,0 +1,104 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""While ``apply`` waits for first copies, the rules that it is to write name the nodes that have a copy."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from ...api.errors import MobilityError
+from ...api.session import Session
+from ...common.ignoring import ignoring
+from ...model.ha.ha_config import HaRule, our_rules
+from ...model.replication.jobs import ReplicationJob
+from ...planning.replication.failover import Copies
+from ...planning.replication.ha_rules import plan_replica_ha_rules
+from ...work.report import Report, Row
+from ..move.in_progress import shows_no_move
+from ..replication.ha_rules import HaSettings, read_ha, write_rules
+from ..snapshot.collect import SnapshotParts, collect_snapshot
+
+_PARTS = frozenset({"nodes", "guests", "replication"})
+_LOOK_S = 30.0
+"""Seconds between two looks at the guests of which the wait itself brings no news."""
+
+PlannedNodes = Mapping[str, Collection[str]]
+"""By resource ID, the nodes of the rule that a step is to write."""
+
+
+class FoundCopies(NamedTuple):
+    """HA's settings, and by resource ID the copies of guests. Those on the planned nodes are the wanted ones.
+
+    :ivar ours: our rule of each guest that has one.
+    :ivar moving: the guests that are migrating.
+    """
+
+    ha: HaSettings
+    ours: Mapping[str, HaRule]
+    copies: dict[str, Copies]
+    moving: set[str]
+
+    def unproven_jobs(self, sid: str) -> list[ReplicationJob]:
+        """Return the jobs that have to show a copy before their targets join a guest's rule."""
+        now, rule = self.copies[sid], self.ours.get(sid)
+        unknown = (now.unseen & now.wanted).difference(rule.nodes) if rule is not None else frozenset()
+        return [now.jobs[node] for node in sorted((now.coming | unknown) - now.failed)]
+
+
+def read_copies(session: Session, planned: PlannedNodes) -> FoundCopies:
+    """Read where these guests have their data now."""
+    ha = read_ha(session)
+    state = collect_snapshot(session, SnapshotParts(_PARTS))
+    found = FoundCopies(ha, our_rules(ha.rules), copies={}, moving=set())
+    for guest in filter(None, map(state.guest_of, planned)):
+        jobs = state.jobs_of(guest.vmid)
+        wanted = [job for job in jobs if job.target in planned[guest.sid]]
+        found.copies[guest.sid] = Copies.of(guest.node, jobs, wanted, state.offline, found.ours.get(guest.sid))
+        if not shows_no_move(guest):
+            found.moving.add(guest.sid)
+    return found
+
+
+@dataclass(slots=True)
+class RuleFollower(Report):
+    """Writes rules during one wait. As its report, it also sees the copies that this wait is not for.
+
+    :ivar planned: the guests whose rules may still have to change.
+    :ivar awaited: the IDs of the jobs after whose end the wait calls ``follow``.
+    """
+
+    session: Session
+    report: Report
+    planned: PlannedNodes
+    awaited: Collection[str]
+    _look_at: float = math.inf
+
+    def follow(self) -> None:
+        """A rule that cannot be written stops no copy. It is tried again, and at last by its own step."""
+        if self.planned:
+            self._look_at = self.session.clock.monotonic() + _LOOK_S
+            with ignoring(MobilityError):
+                self._write_rules()
+
+    def say(self, text: str, colour: str | None = None) -> None:
+        self.report.say(text, colour)
+
+    def show(self, rows: Iterable[Row]) -> None:
+        self.report.show(rows)
+        if self.session.clock.monotonic() >= self._look_at:
+            self.follow()
+
+    def _write_rules(self) -> None:
+        found = read_copies(self.session, self.planned)
+        # The step for a guest's jobs may have failed.
+        with_jobs = {sid: now for sid, now in found.copies.items() if now.wanted}
+        unclear = found.moving.union(sid for sid, now in with_jobs.items() if now.unseen)
+        clear = {sid: now for sid, now in with_jobs.items() if sid not in unclear}
+        write_rules(self.session, plan_replica_ha_rules(clear, found.ha.resources, found.ha.rules), found.ha)
+        self.planned = {sid: self.planned[sid] for sid, now in with_jobs.items() if sid in unclear or now.coming}
+        coming = {now.jobs[node].id for now in clear.values() for node in now.coming}
+        if not unclear and coming.issubset(self.awaited):
+            self._look_at = math.inf
