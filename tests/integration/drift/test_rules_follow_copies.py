@@ -147,3 +147,38 @@ def test_a_replica_is_replaced_although_the_old_job_has_run_after_the_long_first
     succeeds(lab, "apply", wanted=wanted, allow=["removals"])
     assert [job["target"] for job in lab.get("/cluster/replication")] == ["pve2"]
     assert nodes_by_guest(lab) == {"vm:100": "pve1,pve2"}
+
+
+def test_the_old_copy_of_a_job_that_is_enabled_does_not_join_while_it_waits_for_its_turn():
+    lab, wanted = case(("pve1", "pve3", "4G"), ("pve1", "pve4", "200G"), has_jobs=False)
+    first, second = wanted["replication_rules"]
+    lab.post("/cluster/replication", {"id": "100-0", "type": "local", "target": "pve2", "rate": 50})
+    lab.advance(300)
+    lab.put("/cluster/replication/100-0", {"disable": 1})
+    lab.post("/cluster/replication", {"id": "100-1", "type": "local", "target": "pve3", "rate": 50})
+    lab.advance(7200)
+    rule = {"rule": "replicas-pve1-pve3", "type": "node-affinity", "resources": "vm:100", "strict": 1}
+    lab.post("/cluster/ha/rules", rule | {"nodes": "pve1,pve3"})
+    wanted["replication_rules"] = [first | {"replicas": ["pve1", "pve2", "pve3"]}, second]
+    after(lab, 900, lambda: lab.cluster.power_off(lab.cluster.nodes["pve1"]))
+    fails(lab, "apply", wanted=wanted)
+    lab.advance(600)
+    assert running(lab) == [(100, "pve3")]
+
+
+def test_a_first_copy_that_succeeds_at_its_retry_gives_a_failover():
+    lab, wanted = case(("pve1", "pve3", "4G"), ("pve2", "pve4", "200G"), has_jobs=False)
+    first_run = {"task": "replicate", "vmid": 100, "phase": "disks", "count": 1}
+    lab.cluster.faults.add(first_run | {"effect": {"fail": "Broken pipe"}})
+    after(lab, 700, lambda: lab.cluster.power_off(lab.cluster.nodes["pve1"]))
+    fails(lab, "apply", wanted=wanted, timeout="1200")
+    assert running(lab) == [(100, "pve3"), (101, "pve2")]
+
+
+def test_partners_fail_over_once_both_have_their_copy():
+    lab, wanted = case(("pve1", "pve3", "4G"), ("pve1", "pve3", "8G"), ("pve2", "pve4", "200G"), has_jobs=False)
+    partners = {"rule": "together", "type": "resource-affinity", "resources": "vm:100,vm:101"}
+    lab.post("/cluster/ha/rules", partners | {"affinity": "positive"})
+    after(lab, 700, lambda: lab.cluster.power_off(lab.cluster.nodes["pve1"]))
+    assert "may keep the guest on its node" in fails(lab, "apply", wanted=wanted, timeout="1200")
+    assert running(lab) == [(100, "pve3"), (101, "pve3"), (102, "pve2")]

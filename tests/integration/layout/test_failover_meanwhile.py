@@ -321,7 +321,7 @@ def test_a_copy_that_does_not_start_after_the_time_in_the_rule_is_made_again():
     assert rule(lab) == "pve1,pve2"
 
 
-def test_a_layout_goes_on_if_the_replica_that_is_to_go_dies_during_the_move():
+def whose_replica_dies_soon():
     lab = cluster("tank", size={"size": "40G", "used": "40G"})
 
     def dies_soon():
@@ -329,5 +329,15 @@ def test_a_layout_goes_on_if_the_replica_that_is_to_go_dies_during_the_move():
         lab.cluster.power_off(lab.cluster.nodes["pve2"])
 
     lab.engine.spawn(dies_soon())
+    return lab
+
+
+def test_a_layout_says_that_a_wanted_replica_is_offline():
+    message = fails(whose_replica_dies_soon(), "guest_layout", **WISH)
+    assert "when pve2 is back online" in message and "HA cannot recover 100 vm100" in message
+
+
+def test_a_layout_goes_on_if_the_replica_that_is_to_go_dies_during_the_move():
+    lab = whose_replica_dies_soon()
     succeeds(lab, "guest_layout", **WISH | {"replicas": ["pve3"]})
     assert rule(lab) == "pve1,pve3" and is_complete_on(lab, "pve3")

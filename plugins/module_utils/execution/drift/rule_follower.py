@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Collection, Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from ...api.errors import MobilityError
@@ -17,13 +17,18 @@ from ...model.replication.jobs import ReplicationJob
 from ...planning.replication.failover import Copies
 from ...planning.replication.ha_rules import plan_replica_ha_rules
 from ...work.report import Report, Row
+from ..loans.copy_rates import CopyRates
 from ..move.in_progress import shows_no_move
 from ..replication.ha_rules import HaSettings, read_ha, write_rules
+from ..replication.job_wait import JobWait
 from ..snapshot.collect import SnapshotParts, collect_snapshot
+from .run import ApplyRun
 
 _PARTS = frozenset({"nodes", "guests", "replication"})
 _LOOK_S = 30.0
 """Seconds between two looks at the guests of which the wait itself brings no news."""
+
+KEPT_MEANWHILE = " Until then, our HA rule may keep the guest on its node."
 
 PlannedNodes = Mapping[str, Collection[str]]
 """By resource ID, the nodes of the rule that a step is to write."""
@@ -62,43 +67,56 @@ def read_copies(session: Session, planned: PlannedNodes) -> FoundCopies:
     return found
 
 
+def await_copies(run: ApplyRun, wait: JobWait, jobs: Iterable[ReplicationJob], planned: PlannedNodes) -> None:
+    """Finish a wait. Meanwhile, the first copies of these jobs leave room for corosync, and the rules follow."""
+    with CopyRates(run.session, run) as rates:
+        rates.limit_first_copies(jobs, run.accept)
+        follower = _RuleFollower(wait, rates, planned if wait.waiting else {})
+        wait.after_some = follower.follow
+        follower.follow()
+        wait.finish(run.time_limit(), follower)
+
+
 @dataclass(slots=True)
-class RuleFollower(Report):
-    """Writes rules during one wait. As its report, it also sees the copies that this wait is not for.
+class _RuleFollower(Report):
+    """Writes rules during one wait. As its report, it also sees the copies that this wait is not for."""
 
-    :ivar planned: the guests whose rules may still have to change.
-    :ivar awaited: the IDs of the jobs after whose end the wait calls ``follow``.
-    """
-
-    session: Session
+    wait: JobWait
     report: Report
     planned: PlannedNodes
-    awaited: Collection[str]
     _look_at: float = math.inf
 
     def follow(self) -> None:
         """A rule that cannot be written stops no copy. It is tried again, and at last by its own step."""
         if self.planned:
-            self._look_at = self.session.clock.monotonic() + _LOOK_S
+            self._look_at = self.wait.session.clock.monotonic() + _LOOK_S
             with ignoring(MobilityError):
-                self._write_rules()
+                self._write_rules(self.wait.session)
 
     def say(self, text: str, colour: str | None = None) -> None:
         self.report.say(text, colour)
 
     def show(self, rows: Iterable[Row]) -> None:
         self.report.show(rows)
-        if self.session.clock.monotonic() >= self._look_at:
+        if self.wait.session.clock.monotonic() >= self._look_at:
             self.follow()
 
-    def _write_rules(self) -> None:
-        found = read_copies(self.session, self.planned)
-        # The step for a guest's jobs may have failed.
-        with_jobs = {sid: now for sid, now in found.copies.items() if now.wanted}
-        unclear = found.moving.union(sid for sid, now in with_jobs.items() if now.unseen)
-        clear = {sid: now for sid, now in with_jobs.items() if sid not in unclear}
-        write_rules(self.session, plan_replica_ha_rules(clear, found.ha.resources, found.ha.rules), found.ha)
-        self.planned = {sid: self.planned[sid] for sid, now in with_jobs.items() if sid in unclear or now.coming}
+    def _write_rules(self, session: Session) -> None:
+        found = read_copies(session, self.planned)
+        unclear = found.moving.union(sid for sid, now in found.copies.items() if now.unseen)
+        clear = {sid: now for sid, now in found.copies.items() if sid not in unclear}
+        following = {sid: only_wanted(now) for sid, now in clear.items() if _may_follow(now)}
+        write_rules(session, plan_replica_ha_rules(following, found.ha.resources, found.ha.rules), found.ha)
         coming = {now.jobs[node].id for now in clear.values() for node in now.coming}
-        if not unclear and coming.issubset(self.awaited):
+        if not unclear and coming <= self.wait.waiting:
             self._look_at = math.inf
+
+
+def only_wanted(now: Copies) -> Copies:
+    """Return the copies without those on other nodes than the planned ones."""
+    return replace(now, complete=now.complete & now.wanted, working=now.working & now.wanted)
+
+
+def _may_follow(now: Copies) -> bool:
+    """A guest whose job could not be created gets no rule. One with only an old replica keeps it."""
+    return bool(now.complete & now.wanted if now.complete else now.wanted)
