@@ -157,6 +157,17 @@ def test_a_slow_frequent_job_does_not_hold_up_a_fast_copy():
     assert running(lab) == [(100, "pve3")]
 
 
+def test_a_second_run_that_only_moves_the_cloud_init_drive_has_the_other_disks_copied():
+    lab = cluster("tank", {"pve2": {"schedule": "sat 03:00"}}, size={"size": "4G"})
+    lab.post("/nodes/pve1/qemu/100/config", {"ide2": "tank:cloudinit"})
+    lab.advance(10)
+    options = {"guest": "100", "disk": ["all"], "storage": "fast", "allow_stop": True}
+    killed_at(lab, lambda _path, params: params.get("disk") == "scsi1", "move_disk", **options)
+    lab.advance(20)
+    succeeds(lab, "move_disk", **options)
+    assert all(lab.cluster.storages.find(volid, "pve2") for volid in volumes(lab) if "cloudinit" not in volid)
+
+
 def test_small_disks_share_one_copy():
     lab = cluster("tank", size={"size": "4G"})
     began = lab.now
