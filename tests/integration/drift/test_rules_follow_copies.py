@@ -8,7 +8,7 @@ import pytest
 
 from tests.helpers.by_token import fails, succeeds, task
 from tests.helpers.client import Lab
-from tests.helpers.recovery_case import bring_back, running
+from tests.helpers.recovery_case import bring_back, kill, running
 from tests.helpers.wire import scratch
 
 pytestmark = pytest.mark.plain_cluster("disks", "links", "limits", "versions")
@@ -44,7 +44,8 @@ def after(lab, seconds, action):
 
 
 def nodes_by_guest(lab):
-    return {sid: row["nodes"] for row in lab.get("/cluster/ha/rules") for sid in row["resources"].split(",")}
+    rules = [row for row in lab.get("/cluster/ha/rules") if "nodes" in row]
+    return {sid: row["nodes"] for row in rules for sid in row["resources"].split(",")}
 
 
 @pytest.mark.parametrize("release", [8.4, 9.2])
@@ -130,12 +131,27 @@ def replaced(size):
     return lab, wanted
 
 
+@pytest.mark.parametrize("has_rule", [True, False])
 @pytest.mark.parametrize("has_new_job", [True, False])
-def test_the_old_replica_serves_until_the_new_one_is_complete(has_new_job):
+def test_the_old_replica_serves_until_the_new_one_is_complete(has_new_job, has_rule):
     lab, wanted = replaced("20G")
+    if not has_rule:
+        lab.delete("/cluster/ha/rules/replicas-pve1-pve3")
     if has_new_job:
         lab.post("/cluster/replication", {"id": "100-1", "type": "local", "target": "pve2", "rate": 50})
     after(lab, 120, lambda: lab.cluster.power_off(lab.cluster.nodes["pve1"]))
+    fails(lab, "apply", wanted=wanted, allow=["removals"])
+    lab.advance(600)
+    assert running(lab) == [(100, "pve3")]
+
+
+def test_the_old_replica_does_not_give_way_to_one_whose_node_is_offline():
+    lab, wanted = replaced("20G")
+    lab.post("/cluster/replication", {"id": "100-1", "type": "local", "target": "pve2", "rate": 50})
+    lab.advance(900)
+    kill(lab, "pve2", seconds=1800)
+    wanted["replication_rules"][0]["replicas"] = ["pve1", "pve2", "pve4"]
+    after(lab, 200, lambda: lab.cluster.power_off(lab.cluster.nodes["pve1"]))
     fails(lab, "apply", wanted=wanted, allow=["removals"])
     lab.advance(600)
     assert running(lab) == [(100, "pve3")]
@@ -182,3 +198,17 @@ def test_partners_fail_over_once_both_have_their_copy():
     after(lab, 700, lambda: lab.cluster.power_off(lab.cluster.nodes["pve1"]))
     assert "may keep the guest on its node" in fails(lab, "apply", wanted=wanted, timeout="1200")
     assert running(lab) == [(100, "pve3"), (101, "pve3"), (102, "pve2")]
+
+
+def test_partners_fail_over_to_the_node_that_both_have():
+    lab, wanted = case(("pve1", "pve3", "4G"), ("pve1", "pve3", "4G"))
+    lab.advance(600)
+    lab.post("/cluster/replication", {"id": "100-1", "type": "local", "target": "pve2", "rate": 50})
+    lab.advance(300)
+    partners = {"rule": "together", "type": "resource-affinity", "resources": "vm:100,vm:101"}
+    lab.post("/cluster/ha/rules", partners | {"affinity": "positive"})
+    for rule in wanted["replication_rules"]:
+        rule["replicas"] = ["pve1", "pve2", "pve3"]
+    wanted["replication_rules"][1]["per_replica"] = [{"node": "pve2", "rate": 1}]
+    fails(lab, "apply", wanted=wanted, timeout="300")
+    assert nodes_by_guest(lab) == {"vm:100": "pve1,pve3", "vm:101": "pve1,pve3"}

@@ -148,13 +148,25 @@ def test_a_slow_weekly_job_does_not_hold_up_the_good_copy(module):
     assert running(lab) == [(100, "pve2")]
 
 
-def test_a_slow_frequent_job_does_not_hold_up_a_fast_copy():
+def with_slow_frequent_job():
+    """Return a lab with a fast weekly job to pve3, whose VM's node dies ten minutes after its first disk has moved."""
     weekly = {"schedule": "sat 03:00", "last_sync": "2d"}
     lab = cluster("tank", {"pve3": weekly, "pve2": {"schedule": "*/30", "rate": 50}}, nodes=("pve1", "pve2", "pve3"))
     dies(lab, lambda: arrived(lab) == 1, after_s=600)
+    return lab
+
+
+def test_the_fast_copy_goes_first_where_ha_may_choose_either_node():
+    lab = with_slow_frequent_job()
+    task(lab, "move_disk", guest="100", storage="fast", disk=["all"], delete=True)
+    assert is_complete_on(lab, "pve3")
+
+
+def test_an_interrupted_layout_does_not_leave_ha_with_the_weekly_replica_alone():
+    lab = with_slow_frequent_job()
     task(lab, "guest_layout", **WISH | {"replicas": ["pve2", "pve3"]})
-    lab.advance(600)
-    assert running(lab) == [(100, "pve3")]
+    lab.first_node = "pve2"
+    assert rule(lab) == "pve1"
 
 
 def test_a_second_run_that_only_moves_the_cloud_init_drive_has_the_other_disks_copied():

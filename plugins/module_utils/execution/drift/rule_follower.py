@@ -12,8 +12,9 @@ from typing import NamedTuple
 from ...api.errors import MobilityError
 from ...api.session import Session
 from ...common.ignoring import ignoring
-from ...model.ha.ha_config import HaRule, our_rules
+from ...model.ha.ha_config import HaRule, our_rules, partner_groups
 from ...model.replication.jobs import ReplicationJob
+from ...model.state import ClusterState
 from ...planning.replication.failover import Copies
 from ...planning.replication.ha_rules import plan_replica_ha_rules
 from ...work.report import Report, Row
@@ -45,6 +46,21 @@ class FoundCopies(NamedTuple):
     ours: Mapping[str, HaRule]
     copies: dict[str, Copies]
     moving: set[str]
+    offline: Collection[str]
+
+    def for_interim_rule(self, sid: str) -> Copies | None:
+        """Return the copies that a guest's rule may name for now; None to leave the rule as it is.
+
+        A replica that is not planned serves until a planned one is complete and healthy.
+        """
+        now = self.copies[sid]
+        if not now.wanted:
+            # The step for its jobs has failed.
+            return None
+        healthy = (node for node in now.working if node not in self.offline)
+        if now.complete <= now.wanted or not now.wanted.isdisjoint(healthy):
+            return only_wanted(now)
+        return None if sid in self.ours else now
 
     def unproven_jobs(self, sid: str) -> list[ReplicationJob]:
         """Return the jobs that have to show a copy before their targets join a guest's rule."""
@@ -57,7 +73,7 @@ def read_copies(session: Session, planned: PlannedNodes) -> FoundCopies:
     """Read where these guests have their data now."""
     ha = read_ha(session)
     state = collect_snapshot(session, SnapshotParts(_PARTS))
-    found = FoundCopies(ha, our_rules(ha.rules), copies={}, moving=set())
+    found = FoundCopies(ha, our_rules(ha.rules), copies={}, moving=set(), offline=state.offline)
     for guest in filter(None, map(state.guest_of, planned)):
         jobs = state.jobs_of(guest.vmid)
         wanted = [job for job in jobs if job.target in planned[guest.sid]]
@@ -71,7 +87,7 @@ def await_copies(run: ApplyRun, wait: JobWait, jobs: Iterable[ReplicationJob], p
     """Finish a wait. Meanwhile, the first copies of these jobs leave room for corosync, and the rules follow."""
     with CopyRates(run.session, run) as rates:
         rates.limit_first_copies(jobs, run.accept)
-        follower = _RuleFollower(wait, rates, planned if wait.waiting else {})
+        follower = _RuleFollower(wait, rates, planned if wait.waiting else {}, run.seen.found.state)
         wait.after_some = follower.follow
         follower.follow()
         wait.finish(run.time_limit(), follower)
@@ -79,11 +95,15 @@ def await_copies(run: ApplyRun, wait: JobWait, jobs: Iterable[ReplicationJob], p
 
 @dataclass(slots=True)
 class _RuleFollower(Report):
-    """Writes rules during one wait. As its report, it also sees the copies that this wait is not for."""
+    """Writes rules during one wait. As its report, it also sees the copies that this wait is not for.
+
+    :ivar starts: a state that tells on which nodes guests cannot start.
+    """
 
     wait: JobWait
     report: Report
     planned: PlannedNodes
+    starts: ClusterState
     _look_at: float = math.inf
 
     def follow(self) -> None:
@@ -105,8 +125,9 @@ class _RuleFollower(Report):
         found = read_copies(session, self.planned)
         unclear = found.moving.union(sid for sid, now in found.copies.items() if now.unseen)
         clear = {sid: now for sid, now in found.copies.items() if sid not in unclear}
-        following = {sid: only_wanted(now) for sid, now in clear.items() if _may_follow(now)}
-        write_rules(session, plan_replica_ha_rules(following, found.ha.resources, found.ha.rules), found.ha)
+        following = {sid: now for sid in clear if (now := found.for_interim_rule(sid))}
+        ha, shared = found.ha, _shared_with_partners(following, found.ha.rules)
+        write_rules(session, plan_replica_ha_rules(shared, ha.resources, ha.rules, starts=self.starts), ha)
         coming = {now.jobs[node].id for now in clear.values() for node in now.coming}
         if not unclear and coming <= self.wait.waiting:
             self._look_at = math.inf
@@ -117,6 +138,10 @@ def only_wanted(now: Copies) -> Copies:
     return replace(now, complete=now.complete & now.wanted, working=now.working & now.wanted)
 
 
-def _may_follow(now: Copies) -> bool:
-    """A guest whose job could not be created gets no rule. One with only an old replica keeps it."""
-    return bool(now.complete & now.wanted if now.complete else now.wanted)
+def _shared_with_partners(copies: Mapping[str, Copies], rules: Iterable[HaRule]) -> dict[str, Copies]:
+    """Return the copies on the nodes that all partners have. Proxmox VE refuses other rules for them."""
+    groups, shared = partner_groups(rules), {}
+    for sid, now in copies.items():
+        nodes = now.complete.intersection(*(copies[other].complete for other in groups.get(sid, ()) if other in copies))
+        shared[sid] = replace(now, complete=nodes, working=now.working & nodes)
+    return shared

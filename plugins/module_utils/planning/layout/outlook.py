@@ -134,7 +134,7 @@ def seconds_until_first_copy(
     state: ClusterState, guest: Guest, jobs: Sequence[ReplicationJob], keys: Collection[str] | None = None
 ) -> float:
     """Return how long a guest usually waits until the first of these jobs has copied these disks."""
-    ranks = failover_ranks(jobs, state.rules_of(guest.sid))
+    ranks = failover_ranks(jobs, state.rules_of(guest.sid), rule_follows=True)
     first = sorted(jobs, key=lambda job: ranks[job.id])[:1]
     copy = cost_of_copies(state, guest, first, keys)
     return copy.seconds - UNTIL_A_RUN_S + USUALLY_UNTIL_A_RUN_S if copy.seconds else 0.0
