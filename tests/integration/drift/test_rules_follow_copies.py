@@ -157,6 +157,31 @@ def test_the_old_replica_does_not_give_way_to_one_whose_node_is_offline():
     assert running(lab) == [(100, "pve3")]
 
 
+def with_second_replica(schedule):
+    """Return a lab with replicas on pve3 and pve2, and a file that wants pve4 instead of pve3."""
+    lab, wanted = replaced("20G")
+    job = {"id": "100-1", "type": "local", "target": "pve2", "rate": 50, "schedule": schedule}
+    lab.post("/cluster/replication", job)
+    lab.advance(900)
+    wanted["replication_rules"][0] |= {"replicas": ["pve1", "pve2", "pve4"], "schedule": schedule}
+    return lab, wanted
+
+
+def test_the_old_replica_does_not_give_way_to_a_weekly_one_during_a_first_copy():
+    lab, wanted = with_second_replica("sat 03:00")
+    after(lab, 200, lambda: lab.cluster.power_off(lab.cluster.nodes["pve1"]))
+    fails(lab, "apply", wanted=wanted, allow=["removals"])
+    lab.advance(600)
+    assert running(lab) == [(100, "pve3")]
+
+
+def test_a_new_replica_gets_the_priority_of_the_one_that_it_replaces():
+    lab, wanted = with_second_replica("*/15")
+    lab.put("/cluster/ha/rules/replicas-pve1-pve3", {"type": "node-affinity", "nodes": "pve1:3,pve2:2,pve3:1"})
+    succeeds(lab, "apply", wanted=wanted, allow=["removals"])
+    assert nodes_by_guest(lab) == {"vm:100": "pve1:3,pve2:2,pve4:1"}
+
+
 def test_a_replica_is_replaced_although_the_old_job_has_run_after_the_long_first_copy():
     lab, wanted = replaced("80G")
     lab.delete("/cluster/ha/rules/replicas-pve1-pve3")

@@ -180,6 +180,15 @@ def test_a_second_run_that_only_moves_the_cloud_init_drive_has_the_other_disks_c
     assert all(lab.cluster.storages.find(volid, "pve2") for volid in volumes(lab) if "cloudinit" not in volid)
 
 
+def test_a_move_of_disks_without_replica_awaits_no_job():
+    lab = cluster("tank", {"pve2": {"rate": 1, "last_sync": "never"}})
+    lab.post("/nodes/pve1/qemu/100/config", {"scsi2": "nfs:1", "scsi3": "fast:1,replicate=0"})
+    lab.advance(10)
+    began = lab.now
+    succeeds(lab, "move_disk", guest="100", disk=["scsi2", "scsi3"], storage="nfs", delete=True)
+    assert lab.now - began < 60
+
+
 def test_small_disks_share_one_copy():
     lab = cluster("tank", size={"size": "4G"})
     began = lab.now

@@ -51,16 +51,20 @@ class FoundCopies(NamedTuple):
     def for_interim_rule(self, sid: str) -> Copies | None:
         """Return the copies that a guest's rule may name for now; None to leave the rule as it is.
 
-        A replica that is not planned serves until a planned one is complete and healthy.
+        A replica that is not planned serves until a planned one is complete, healthy, and about as fresh.
         """
-        now = self.copies[sid]
+        now, rule = self.copies[sid], self.ours.get(sid)
         if not now.wanted:
             # The step for its jobs has failed.
             return None
-        healthy = (node for node in now.working if node not in self.offline)
-        if now.complete <= now.wanted or not now.wanted.isdisjoint(healthy):
+        is_ranked = rule is not None and any(rule.nodes.values()) and not now.complete.isdisjoint(rule.nodes)
+        if is_ranked and now.coming:
+            # A new node gets the lowest priority, which may be that of a node that is to go.
+            return None
+        best = now.freshest([node for node in now.working if node not in self.offline])
+        if now.complete <= now.wanted or not now.wanted.isdisjoint(best):
             return only_wanted(now)
-        return None if sid in self.ours else now
+        return now if rule is None else None
 
     def unproven_jobs(self, sid: str) -> list[ReplicationJob]:
         """Return the jobs that have to show a copy before their targets join a guest's rule."""
