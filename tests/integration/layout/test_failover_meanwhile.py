@@ -28,12 +28,12 @@ def _own_folder():
         yield
 
 
-def cluster(source, jobs=None, nodes=("pve1", "pve2"), size=LONG, release=9.2):
+def cluster(source, jobs=None, nodes=("pve1", "pve2"), size=LONG, release=9.2, first_size=None):
     """Return an HA-managed VM with two disks. On ZFS, it has replicas, and our rule with these nodes."""
     pool = {"type": "zfspool", "sparse": True, "size": "2T"}
     nfs = {"type": "nfs", "server": "10.0.0.5", "export": "/pve", "content": "images", "size": "8T"}
     disk = {"storage": source, **size}
-    guest = {"node": "pve1", "memory": "1G", "ha": True, "disks": {"scsi0": disk, "scsi1": disk}}
+    guest = {"node": "pve1", "memory": "1G", "ha": True, "disks": {"scsi0": disk | (first_size or {}), "scsi1": disk}}
     ha = {"settled": True}
     if source == "tank":
         guest["replicate"] = jobs or {"pve2": {}}
@@ -187,6 +187,16 @@ def test_a_move_of_disks_without_replica_awaits_no_job():
     began = lab.now
     succeeds(lab, "move_disk", guest="100", disk=["scsi2", "scsi3"], storage="nfs", delete=True)
     assert lab.now - began < 60
+
+
+def test_a_job_that_has_never_run_does_not_send_a_disk_before_and_after_its_move():
+    job = {"rate": 100, "last_sync": "never", "disable": True}
+    lab = cluster("tank", {"pve2": job}, first_size={"size": "4G", "used": "4G"})
+    lab.put("/cluster/replication/100-0", {"delete": "disable"})
+    began = lab.now
+    succeeds(lab, "move_disk", guest="100", disk=["all"], storage="fast", delete=True)
+    both_disks_s = 204 * 2**30 / 100e6
+    assert is_complete_on(lab, "pve2") and lab.now - began < 1.4 * both_disks_s
 
 
 def test_small_disks_share_one_copy():

@@ -60,7 +60,7 @@ class StepCosts:
         on_zfs = {disk.key for disk in replicated_disks(state, guest.vmid)}
         gets_copies = bool(jobs) and is_awaited(guest, self.accept)
         cost, exposed_s, lent_rate, network_rate = work.cost, 0.0, 0, 0.0
-        for group in between_copies(work.steps, lambda move: gets_copies and work.is_long_and_live(move)):
+        for group in between_copies(work.steps, lambda move: gets_copies and work.is_worth_a_copy_before(move)):
             new = [move for move in group if move.disk.key in on_zfs and not move.renamed]
             if is_exposed:
                 exposed_s += _seconds_of(work, group)
