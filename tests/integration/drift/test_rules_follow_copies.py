@@ -182,6 +182,16 @@ def test_a_new_replica_gets_the_priority_of_the_one_that_it_replaces():
     assert nodes_by_guest(lab) == {"vm:100": "pve1:3,pve2:2,pve4:1"}
 
 
+def test_a_rule_with_priorities_does_not_stay_on_a_dead_replica():
+    lab, wanted = with_second_replica("*/15")
+    lab.put("/cluster/ha/rules/replicas-pve1-pve3", {"type": "node-affinity", "nodes": "pve1:2,pve3:1"})
+    kill(lab, "pve3", seconds=300)
+    after(lab, 200, lambda: lab.cluster.power_off(lab.cluster.nodes["pve1"]))
+    fails(lab, "apply", wanted=wanted)
+    lab.advance(600)
+    assert running(lab) == [(100, "pve2")]
+
+
 def test_a_replica_is_replaced_although_the_old_job_has_run_after_the_long_first_copy():
     lab, wanted = replaced("80G")
     lab.delete("/cluster/ha/rules/replicas-pve1-pve3")

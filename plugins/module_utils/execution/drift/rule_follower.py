@@ -57,11 +57,11 @@ class FoundCopies(NamedTuple):
         if not now.wanted:
             # The step for its jobs has failed.
             return None
-        is_ranked = rule is not None and any(rule.nodes.values()) and not now.complete.isdisjoint(rule.nodes)
+        best = now.freshest([node for node in now.working if node not in self.offline])
+        is_ranked = rule is not None and any(rule.nodes.values()) and not best.isdisjoint(rule.nodes)
         if is_ranked and now.coming:
             # A new node gets the lowest priority, which may be that of a node that is to go.
             return None
-        best = now.freshest([node for node in now.working if node not in self.offline])
         if now.complete <= now.wanted or not now.wanted.isdisjoint(best):
             return only_wanted(now)
         return now if rule is None else None
