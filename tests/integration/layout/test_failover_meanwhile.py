@@ -19,6 +19,7 @@ pytestmark = pytest.mark.plain_cluster("disks", "links", "limits", "versions")
 
 LONG = {"size": "200G", "used": "200G"}
 BOTH = pytest.mark.parametrize("source", ["nfs", "tank"])
+MOVE = {"guest": "100", "disk": ["all"], "storage": "fast"}
 WISH = {"guest": "100", "storage": "fast", "replicas": ["pve2"]}
 
 
@@ -197,6 +198,16 @@ def test_a_job_that_has_never_run_does_not_send_a_disk_before_and_after_its_move
     succeeds(lab, "move_disk", guest="100", disk=["all"], storage="fast", delete=True)
     both_disks_s = 204 * 2**30 / 100e6
     assert is_complete_on(lab, "pve2") and lab.now - began < 1.4 * both_disks_s
+
+
+@pytest.mark.parametrize("others", [{}, {"pve2": {}}], ids=["starts during a long move", "beside a replica"])
+def test_a_new_job_does_not_cost_the_copy_between_two_moves(others):
+    new = "pve3" if others else "pve2"
+    first_size = {"size": "4G", "used": "4G"} if others else None
+    lab = cluster("tank", others | {new: {"last_sync": "never", "disable": True}}, first_size=first_size)
+    lab.put(f"/cluster/replication/100-{len(others)}", {"delete": "disable"})
+    killed_at(lab, lambda _path, params: params.get("disk") == "scsi1", "move_disk", **MOVE | {"delete": True})
+    assert arrived(lab) == 1 and is_complete_on(lab, "pve2")
 
 
 def test_small_disks_share_one_copy():

@@ -124,7 +124,7 @@ class _Planner:
         """
         run, seen = self.run, self.run.seen
         rule_steps = RuleSteps(run)
-        jobs = ReplicaSteps(run, self._found, self._held, rule_steps)
+        jobs = ReplicaSteps(run, self._found, self._held, rule_steps=rule_steps)
         for item in compare_replicas(self._found, seen.rules, seen.wanted.exact):
             if item.drifted and (only is None or item.guest.vmid in only):
                 jobs.add(item, self._awaited.get(item.guest.vmid, ()))

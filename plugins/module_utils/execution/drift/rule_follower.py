@@ -91,7 +91,7 @@ def await_copies(run: ApplyRun, wait: JobWait, jobs: Iterable[ReplicationJob], p
     """Finish a wait. Meanwhile, the first copies of these jobs leave room for corosync, and the rules follow."""
     with CopyRates(run.session, run) as rates:
         rates.limit_first_copies(jobs, run.accept)
-        follower = _RuleFollower(wait, rates, planned if wait.waiting else {}, run.seen.found.state)
+        follower = _RuleFollower(wait, rates, planned if wait.waiting else {}, starts=run.seen.found.state)
         wait.after_some = follower.follow
         follower.follow()
         wait.finish(run.time_limit(), follower)

@@ -5,8 +5,10 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import TypeVar
+
+from ...model.replication.jobs import ReplicationJob
 
 Move = TypeVar("Move")
 
@@ -22,6 +24,12 @@ def is_long(size: int, rate: float = math.inf) -> bool:
     :param rate: the bytes a second to which the copy is known to be limited.
     """
     return size > _LONG_S * min(rate, _FAST_RATE)
+
+
+def none_has_started(jobs: Iterable[ReplicationJob]) -> bool:
+    """Return whether a guest has enabled jobs, and the first run of each is still to come."""
+    enabled = [job for job in jobs if not job.disabled]
+    return bool(enabled) and all(job.has_never_run_here and not job.running for job in enabled)
 
 
 def between_copies(moves: Sequence[Move], starts_group: Callable[[Move], bool]) -> list[list[Move]]:
